@@ -33,7 +33,8 @@ dup_own (const HwCli *cli)
   return g_dbus_address_get_for_bus_sync (G_BUS_TYPE_SESSION, NULL, NULL);
 }
 
-/* A failure, as on a full disk, must not keep a worker from starting. */
+/* Errors are ignored, because a failed write, as on a full disk, must not keep a worker from
+ * starting. */
 void
 hw_run_address_announce (HwRunQueue *queue)
 {

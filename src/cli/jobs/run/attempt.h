@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* What the beginning and the end of an attempt change in the mark of a job. */
+/* Updates the mark of a job (see record.h) at the beginning and at the end of an attempt. */
 #pragma once
 
 #include "cli/jobs/run/record.h"
@@ -9,8 +9,8 @@ G_BEGIN_DECLS
 /* Counts a start in the mark of @job, without saving the mark, and removes the output and the times
  * of the previous start. */
 void hw_run_job_begin (HwRunJob *job);
-/* Records the end of an attempt in the mark. The job is queued again if it has some of its
- * @attempts left. */
+/* Records the end of an attempt in the mark, and saves the mark. After a failure, the state is
+ * HW_RUN_QUEUED again if the job has some of its @attempts left. */
 void hw_run_job_conclude (HwRunJob *job, HwRunCause cause, int code, guint attempts);
 
 G_END_DECLS

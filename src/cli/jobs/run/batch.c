@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* A batch keeps nothing in memory for a job that it has queued. It learns the outcomes from the
- * record, and asks headwayd only whether any job is left, which covers those that were cancelled.
- */
+/* A batch keeps nothing in memory for a job that it has queued, and reads the outcomes from the
+ * record. A job that is cancelled before it starts gets no outcome there, so the batch also asks
+ * headwayd whether any of its jobs is unfinished. */
 #include "config.h"
 
 #include "cli/jobs/run/batch.h"
@@ -32,7 +32,9 @@ typedef struct
   HwRunSubmission *submission; /* borrowed, outlives self, as do the next two */
   HwRunQueue *queue;
   HwRunItems *items;
-  guint64 n_unsent; /* the last rows of an earlier batch, which may have to be queued again */
+  /* With --continue: how many rows at the end of the record have yet to be checked, and queued
+   * again if necessary. */
+  guint64 n_unsent;
   gboolean is_cancelled;
   gboolean can_print;
   gboolean has_error; /* an error has been printed */
@@ -87,7 +89,8 @@ queue_items (Batch *self)
   if (is_queuing (self) && submission->command->halts &&
       hw_run_record_has (submission->record, HW_RUN_HALTED))
     stop_queuing (self);
-  /* Ctrl-C also ends the program that writes the items, perhaps in the middle of one. */
+  /* Queue nothing after a signal. Ctrl-C also ends the program that writes the items, so the last
+   * item may be incomplete. */
   if (self->items->pending->len + self->n_unsent == 0 ||
       g_get_monotonic_time () < self->publish_us || hw_run_get_signal () != 0)
     return FALSE;
@@ -109,13 +112,15 @@ queue_items (Batch *self)
 
 /* --- Outcomes -------------------------------------------------------------------------------- */
 
+/* Whether @job has ended, and the output of its latest start has not been printed yet. */
 static gboolean
 is_new (const HwRunJob *job)
 {
   return job->row.mark.state >= HW_RUN_SUCCEEDED && job->row.shown_start != job->row.mark.n_starts;
 }
 
-/* Prints the output of @job once it has ended. */
+/* Prints the output of @job if it has ended and was not printed before. The stored output of a
+ * successful job is then removed. */
 static void
 show (Batch *self, HwRunJob *job)
 {
@@ -129,7 +134,7 @@ show (Batch *self, HwRunJob *job)
     {
       hw_cli_bar_clear (&self->bar);
       self->can_print = hw_run_output_copy (job, &cursor, &error);
-      /* The bar would overwrite an unfinished line. */
+      /* End an unfinished line of output, because the progress bar would overwrite it. */
       if (cursor.is_in_line && isatty (cursor.stream) && hw_cli_bar_is_wanted ())
         g_printerr ("\n");
     }
@@ -243,7 +248,8 @@ check (Batch *self)
   int is_busy = hw_run_queue_is_busy (self->queue, self->submission->topic, &error);
 
   self->check_us = g_get_monotonic_time () + (self->is_cancelled ? DRAW_US : CHECK_US);
-  /* The time before the first start says nothing about the speed of the batch. */
+  /* Until the first job starts, keep resetting the time from which the remaining time is estimated.
+   * The time spent waiting says nothing about the speed of the batch. */
   if (self->n_timed == 0 && !hw_run_submission_has_started (self->submission))
     self->began_us = g_get_monotonic_time ();
   if (is_busy > 0)
@@ -309,7 +315,8 @@ await_jobs (Batch *self)
       if (!is_queuing (self) && self->items->is_whole)
         hw_run_submission_end_input (self->submission);
       has_news = show_outcomes (self) || has_news;
-      /* The list of a long queue is expensive, so headwayd is asked only when nothing happens. */
+      /* Listing the jobs of a long queue is expensive, so put off the next check while items are
+       * being queued or outcomes arrive. */
       if (has_news && !self->is_cancelled)
         self->check_us = g_get_monotonic_time () + CHECK_US;
       if ((g_get_monotonic_time () >= self->check_us ||

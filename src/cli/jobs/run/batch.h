@@ -1,4 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* The caller's side of `headway run --each`, which queues one job for each item of standard
+ * input. */
 #pragma once
 
 #include "cli/jobs/run/submission.h"

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* A FIFO in the folder of a queue, by which a command tells the worker to look for cancelled jobs.
- * Otherwise the worker learns of them only when it next extends their leases. */
+/* The bell is a FIFO in the directory of a queue. A process that has cancelled jobs writes to it,
+ * so that the worker ends their commands at once. Otherwise the worker would learn of the
+ * cancellation only when it next extends the leases. */
 #pragma once
 
 #include "cli/jobs/run/queue.h"
@@ -12,6 +13,7 @@ void hw_run_bell_ring (HwRunQueue *queue);
 
 /* Returns: a descriptor that becomes readable when the bell rings, or -1. */
 int hw_run_bell_open (HwRunQueue *queue);
+/* Drains @fd, so that it is not readable until the bell rings again. */
 void hw_run_bell_silence (int fd);
 
 G_END_DECLS

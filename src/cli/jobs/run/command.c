@@ -218,7 +218,7 @@ hw_run_command_check (char **arguments, gboolean takes_item, GError **error)
     if (find_script (at) != NULL && has_placeholder (find_script (at)))
       return hw_cli_refuse (error, _ ("a placeholder in a shell script would run the item as code; "
                                       "pass it as an argument: sh -c '… \"$1\"' sh {}"));
-  /* A program with a path may be built by an earlier job. */
+  /* Accept a missing program that is given with a path, because an earlier job may build it. */
   if (path != NULL || has_folder || is_item ||
       (strchr (program, '/') != NULL && g_file_test (program, G_FILE_TEST_EXISTS)))
     return TRUE;
@@ -232,8 +232,9 @@ hw_run_command_check (char **arguments, gboolean takes_item, GError **error)
 void
 hw_run_command_warn_of_descriptor (const HwRunCommand *self)
 {
-  /* The path may be the value of an option. A script that has it among other words probably opens
-   * the descriptor itself. */
+  /* Match an argument that is such a path, or an option with the path as its value. A script that
+   * contains the path among other words is not matched, because it probably opens the descriptor
+   * itself. */
   static const char pattern[] = "^(\\S*[=@:]|-\\w+)?/(dev|proc/self)/fd/([3-9]|[1-9][0-9]+)$";
 
   for (char **word = self->arguments; *word != NULL; word++)

@@ -33,24 +33,27 @@ typedef struct
   gboolean halts;
   gboolean keeps_order;
   gboolean merges_output; /* one pipe for both streams, which keeps their order */
-  guint32 cap;            /* how many jobs of the batch may run at once; 0: the queue's limit */
+  /* How many jobs of the batch may run at once, or 0 if only the limit of the queue applies. */
+  guint32 cap;
   gint32 priority;
-  gint64 at_us;   /* since 1970; 0: at once */
+  gint64 at_us;   /* the earliest start, since 1970; 0: at once */
   guint64 *after; /* owned, nullable: the ids of the jobs that must have succeeded */
   gsize n_after;
-  gboolean has_nice; /* FALSE for a record of version 0.5 too */
-  gint32 nice;       /* of the caller */
+  gboolean has_nice; /* `nice` is known; records up to version 0.5 lack it */
+  gint32 nice;       /* the nice value of the caller */
 } HwRunCommand;
 
 void hw_run_command_clear (HwRunCommand *self);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (HwRunCommand, hw_run_command_clear)
 
-/* Fails with HW_CLI_ERROR_USAGE if no job could run @arguments, or an item could become code. */
+/* Fails with HW_CLI_ERROR_USAGE if the program of @arguments cannot be found, or if a placeholder
+ * in a shell script would make the shell run an item as code. */
 gboolean hw_run_command_check (char **arguments, gboolean takes_item, GError **error);
 /* Whether @arguments contain {#} or {%}. Also warns of GNU parallel's placeholders for columns,
  * such as {1}, which Headway does not replace. */
 gboolean hw_run_command_find_numbers (char **arguments);
-/* Warns of an argument that names a descriptor of the caller, as a shell makes for `<(…)`. */
+/* Warns if an argument names a file descriptor of the caller, such as the /dev/fd/63 that a shell
+ * substitutes for `<(…)`. The command does not inherit that descriptor. */
 void hw_run_command_warn_of_descriptor (const HwRunCommand *self);
 /* Returns: (nullable): the name of an option of @self that a worker of version 0.4 would ignore. */
 const char *hw_run_command_find_new_option (const HwRunCommand *self);
@@ -60,7 +63,8 @@ char **hw_run_command_expand (const HwRunCommand *self,
                               const char *item,
                               guint64 number,
                               guint slot);
-/* Returns: (transfer full): the start of @arguments as harmless text, quoted as for a shell. */
+/* Returns: (transfer full): @arguments as one line for display, quoted as for a shell, without
+ * control characters, and truncated if it is long. */
 char *hw_run_command_describe (char **arguments);
 
 G_END_DECLS

@@ -10,7 +10,8 @@
 
 #define RESERVE_DIVISOR 20
 #define RESERVE_MAX     ((guint64) 1 << 30)
-/* A command that started just above the reserve would be ended by its first line of output. */
+/* Starting a command requires a margin above the reserve. Otherwise its first line of output would
+ * reach the reserve, and the command would be ended. */
 #define MARGIN_DIVISOR 16
 
 static guint64

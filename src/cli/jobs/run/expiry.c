@@ -17,7 +17,8 @@
 #define PERIOD_SECONDS 3600
 #define ROWS_PER_CALL  1024
 
-/* Whether @name in @folder, or else @folder itself, has not changed for @seconds. */
+/* Whether the file @name in @folder has not changed for @seconds. If there is no such file, the age
+ * of @folder counts. */
 static gboolean
 is_older (const char *folder, const char *name, gint64 seconds)
 {

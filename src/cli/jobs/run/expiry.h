@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Deletes the files of old commands in the background. */
 #pragma once
 
 #include "cli/cli.h"

@@ -23,13 +23,15 @@ typedef struct
   const HwRunCommand *command; /* nullable */
   GVariant *selector;
   HwRunCursor cursor;
-  HwRunCursor held;    /* for standard output, if that is held back until the last attempt */
+  /* A second cursor for standard output, if that stream is held back until the last attempt. */
+  HwRunCursor held;
   GError *print_error; /* owned, nullable */
   gboolean is_cancelled;
   gboolean is_explained;
 } Follow;
 
-/* Returns: 1 if headwayd has stored that the job is finished, 0 if not yet, or -1. */
+/* Waits up to FOLLOW_MS for the job to finish, and cancels it first if a signal has arrived.
+ * Returns: 1 if headwayd has stored that the job is finished, 0 if not yet, or -1 on error. */
 static int
 await_end (Follow *self, GError **error)
 {
@@ -50,9 +52,12 @@ await_end (Follow *self, GError **error)
   return -1;
 }
 
-/* A call wakes headwayd and the message bus too, and the mark of a job tells its end without one.
- * Short jobs are always asked for, because only the call returns as soon as they end. A job that is
- * cancelled before its start has no new mark, which the call of each second makes up for. */
+/* Whether to wait in a call to headwayd during this @period, instead of sleeping.
+ *
+ * Each call wakes headwayd and the message bus, whereas the mark shows the end of a job without a
+ * call. So most periods only sleep. In the first second, every period makes the call, because only
+ * the call returns as soon as a short job ends. After that, there is still one call a second,
+ * because the mark does not change if the job is cancelled before it starts. */
 static gboolean
 needs_call (const Follow *self, guint period)
 {
@@ -60,7 +65,7 @@ needs_call (const Follow *self, guint period)
          hw_run_get_signal () != 0 || self->job->row.mark.state > HW_RUN_STARTED;
 }
 
-/* Whether no further attempt can take the place of the output of the latest. */
+/* Whether the running attempt is the last one, so that no later attempt can replace its output. */
 static gboolean
 is_last_attempt (const Follow *self)
 {
@@ -75,7 +80,8 @@ print (Follow *self, gboolean is_finished)
 {
   const HwRunMark *mark = &self->job->row.mark;
 
-  /* A job that waits for a retry still has the output of its failure. */
+  /* A failed job that the user has retried keeps the output of its failure until it starts again.
+   * Do not print that old output. */
   if (self->print_error != NULL || !hw_run_job_reload (self->job, NULL) ||
       (!is_finished && mark->state == HW_RUN_DEAD_LETTER))
     return;
@@ -88,7 +94,7 @@ print (Follow *self, gboolean is_finished)
     hw_run_set_signal (SIGPIPE);
 }
 
-/* Says once why the job does not start. */
+/* Tells a user at a terminal, once, that the job has not started yet. */
 static void
 explain (Follow *self)
 {

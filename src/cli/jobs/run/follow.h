@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* Prints the output of one job while it runs. */
+/* Prints the output of one job while it runs, for `headway run --wait` and `headway output
+ * --follow`. */
 #pragma once
 
 #include "cli/jobs/run/queue.h"

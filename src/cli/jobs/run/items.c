@@ -105,7 +105,8 @@ fill (HwRunItems *self, GError **error)
       hw_run_set_file_error (_ ("cannot read standard input"), error);
       return -1;
     }
-  /* The signal has probably ended the program that writes the items, so this is not their end. */
+  /* After a signal, do not take the end of the file for the end of the items. The signal has
+   * probably ended the program that writes them. */
   if (n == 0 && hw_run_get_signal () != 0)
     return 0;
   hw_line_buffer_commit (&self->input, (gsize) n);

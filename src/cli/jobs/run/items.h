@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* The items of a batch, as they arrive on standard input. */
+/* Reads the items of a batch from standard input as they arrive. */
 #pragma once
 
 #include "base/line-buffer.h"

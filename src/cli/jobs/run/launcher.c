@@ -71,8 +71,9 @@ add_addresses (HwRunQueue *queue, char **environment)
 
 /* --- As a transient unit --------------------------------------------------------------------- */
 
-/* Waits until systemd has read all that was sent. systemd hangs up if a descriptor arrives in one
- * read with the last line of the authentication, and that line has no reply to wait for. */
+/* Waits until systemd has read everything that was sent to it. systemd closes the connection if one
+ * read gives it both the last line of the authentication and a file descriptor. That line has no
+ * reply, so poll the send queue of the socket instead. */
 static gboolean
 wait_until_read (GDBusConnection *manager)
 {
@@ -147,12 +148,13 @@ is_text (char **strings)
   return g_utf8_validate (all, -1, NULL);
 }
 
-/* Returns: (transfer floating) (nullable): the arguments of StartTransientUnit(), or NULL if D-Bus
- * cannot carry them. The properties have the same reasons as in user-unit.c. */
+/* Returns: (transfer floating) (nullable): the arguments of StartTransientUnit(), or NULL if a
+ * string is not the valid UTF-8 that D-Bus requires. user-unit.c explains the properties. */
 static GVariant *
 describe_unit (HwRunQueue *queue, char **command)
 {
-  /* Anything that can talk to the manager can read the environment of a unit. */
+  /* Pass on only these variables, because anything that can talk to the manager can read the
+   * environment of a unit. */
   static const char *const names[] = {
     "DBUS_SESSION_BUS_ADDRESS", "LANG", "LANGUAGE", "LC_ALL", "LC_MESSAGES", "LD_LIBRARY_PATH"
   };
@@ -245,7 +247,8 @@ hw_run_dup_own_command (HwRunQueue *queue, const char *option, GError **error)
 
   if (program == NULL)
     return NULL;
-  /* An upgrade has replaced the program. */
+  /* The kernel appends this suffix if the file has been replaced, as by an upgrade. Use the new
+   * file. */
   if (g_str_has_suffix (program, " (deleted)"))
     *strrchr (program, ' ') = '\0';
   return g_strdupv ((char *[]){ program, (char *) "run", (char *) option, name, NULL });
@@ -344,9 +347,9 @@ hw_run_has_old_worker (HwRunQueue *queue)
   int lock = hw_run_record_open (queue->folder, LOCK_FILE, O_RDONLY, NULL);
   gboolean is_old = lock >= 0;
 
-  /* This version sets the stage just after it has taken the lock, so check several times. Merely
-   * testing the lock would hold it for a moment, and a publisher could mistake that for a worker.
-   * So launch() does the test, and starts a worker if the lock is free. */
+  /* A worker of this version gets its stage only just after the lock is taken, so check several
+   * times. Merely testing the lock would hold it for a moment, and a publisher could mistake that
+   * for a worker. So launch() does the test, and starts a worker if the lock is free. */
   for (guint i = 0; is_old && i < OLD_WORKER_LOOKS; i++)
     {
       g_usleep (i > 0 ? STOPPING_US : 0);
@@ -372,7 +375,8 @@ search_worker (const struct stat *lock)
       g_autofree char *target = g_file_read_link (path, NULL);
       struct stat input;
 
-      /* Check the name first, because another program may read from a file system that hangs. */
+      /* Check the name before calling stat(), because the input of another program may be on a file
+       * system that hangs. */
       if (target != NULL && g_str_has_suffix (target, LOCK_FILE) && stat (path, &input) == 0 &&
           input.st_dev == lock->st_dev && input.st_ino == lock->st_ino)
         return (id_t) g_ascii_strtoull (name, NULL, 10);
@@ -408,7 +412,7 @@ hw_run_warn_of_nice (HwRunQueue *queue, const HwRunCommand *command, int worker_
 
 /* --- The groups ------------------------------------------------------------------------------ */
 
-/* Returns: (transfer full): the ids of the groups of this process, with a blank between two. */
+/* Returns: (transfer full): the ids of the Unix groups of this process, separated by spaces. */
 static char *
 list_groups (void)
 {
@@ -422,7 +426,8 @@ list_groups (void)
   return g_string_free (text, FALSE);
 }
 
-/* A user manager keeps the groups of the login that has started it. */
+/* A worker inherits the groups of the systemd user manager, which has those of the login that
+ * started it. So the worker lacks any group that the user has joined since then. */
 void
 hw_run_warn_of_groups (HwRunQueue *queue)
 {
@@ -527,7 +532,7 @@ hw_run_supervise_worker (HwRunQueue *queue, GError **error)
 {
   g_autoptr (GVariant) group =
                headway_client_describe_group (queue->client, queue->name, HW_RUN_GROUP, NULL, NULL);
-  /* A worker exits at once if headwayd is away. */
+  /* Start no worker while headwayd is unreachable, because it would exit at once. */
   int outcome = group != NULL ? launch (queue, error) : 0;
 
   if (group != NULL)

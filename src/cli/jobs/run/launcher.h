@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* A queue has a worker while its file `worker.lock` is locked. The process that gets the lock
+/* Starts the worker of a queue on demand, and ensures that there is only one.
+ *
+ * A queue has a worker while its file `worker.lock` is locked. The process that gets the lock
  * starts a worker, and passes it the locked file as standard input.
  *
  * A publisher checks the lock after it has published, and a worker that wants to exit checks the
  * queue after it has unlocked, so no job is left without a worker. A worker that has been told to
- * stop makes the file one byte long. A publisher then waits for the lock, to start a successor.
+ * stop makes the file one byte long. A publisher that sees this length waits for the lock, and then
+ * starts a successor.
  *
  * The modification time of the file encodes whether the worker is starting or running. Version 0.4
  * leaves a real time there, which is how its workers are recognized. The fraction of the second
@@ -15,17 +18,18 @@
 
 G_BEGIN_DECLS
 
-/* Starts a worker unless the queue has one, and then waits until it runs. */
+/* Starts a worker unless the queue has one, and waits until the new worker is running. */
 gboolean hw_run_launch_worker (HwRunQueue *queue, GError **error);
-/* Whether the queue has a worker of version 0.4. */
+/* Whether the queue has a worker of version 0.4. Finding that out may start a new worker. */
 gboolean hw_run_has_old_worker (HwRunQueue *queue);
 /* Returns: the nice value of the queue's worker if that is known and positive, and otherwise 0. */
 int hw_run_find_worker_nice (HwRunQueue *queue);
-/* Warns if the worker lacks one of the groups of this process. */
+/* Warns if the worker lacks one of the Unix groups of this process. */
 void hw_run_warn_of_groups (HwRunQueue *queue);
-/* Warns if @command will inherit @worker_nice, and that is above both 0 and its caller's. */
+/* Warns if @command will inherit a @worker_nice that is above both 0 and the nice value of the
+ * process that queued it. */
 void hw_run_warn_of_nice (HwRunQueue *queue, const HwRunCommand *command, int worker_nice);
-/* Whether workers are units of a service manager. */
+/* Whether this user has a systemd user manager, in which case workers are started as its units. */
 gboolean hw_run_has_manager (void);
 /* Warns if the worker will be stopped when a remote or text login ends. */
 void hw_run_warn_of_logout (HwRunQueue *queue);

@@ -6,17 +6,17 @@
 
 G_BEGIN_DECLS
 
-/* If @words, (inout), begin with an id instead of a bus, puts the queue `run` in front of them,
- * unless a bus has that name. */
+/* Lets the user omit the queue `run`: if @words, (inout), begin with an id instead of a bus,
+ * inserts that queue before them. Does nothing if a bus is named like the id. */
 void hw_run_complete_words (HwCli *cli, char ***words);
 
-/* Returns: (transfer full): @listed, a job of headway_client_list_jobs() in @queue. If it is a
- * finished command, it gets what is known of `started-at`, `duration-us` (`x`), and for a failure
- * `exit` (`s`), which is a word or two about its end. */
+/* Returns: (transfer full): @listed, a job of headway_client_list_jobs() in @queue. For a finished
+ * command, these keys are added where they are known: `started-at` and `duration-us` (`x`), and
+ * after a failure `exit` (`s`), which is the exit status or the signal as text. */
 GVariant *hw_run_complete_job (HwRunQueue *queue, GVariant *listed);
 
-/* Appends the folder of @listed, a job of headway_client_list_jobs(), and how to see its output, if
- * it is a command. */
+/* If @listed, a job of headway_client_list_jobs(), is a command, appends two lines to @text: its
+ * working directory, and the command that shows its output. */
 void hw_run_append_details (HwCli *cli, const char *bus, GVariant *listed, GString *text);
 
 G_END_DECLS

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* The command line of `headway run`. */
+/* Parses and checks the command line of `headway run`. */
 #pragma once
 
 #include "cli/cli.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* `headway output` */
+/* `headway output`, which prints or removes the stored output of the jobs of `headway run`. */
 #include "config.h"
 
 #include "cli/dbus.h"
@@ -94,7 +94,8 @@ remove_all (HwRunQueue *queue)
       g_autofree char *record = g_build_filename (queue->folder, name, NULL);
       HwRunJob first = { record };
 
-      /* A failed job needs its input for a retry. */
+      /* Remove the input only if the job is done or cancelled, because a failed job needs it for a
+       * retry. */
       if (hw_run_record_has (record, HW_RUN_INPUT) && hw_run_job_reload (&first, NULL) &&
           is_done_or (queue, first.row.id, "cancelled"))
         hw_run_record_remove (record, HW_RUN_INPUT);

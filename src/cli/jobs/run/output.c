@@ -57,7 +57,7 @@ hw_run_output_append (const HwRunJob *job, int *fd, int stream, const char *byte
   return code != 0 ? code : write_all (*fd, bytes, length);
 }
 
-/* A network file system may report a full disk only at the close. */
+/* Check the result of close(), because a network file system may report a full disk only then. */
 int
 hw_run_output_close (int fd)
 {

@@ -1,17 +1,19 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* The output of one start of a job. To keep both streams apart and in order, the file consists of
- * chunks. Each chunk follows a guint32 that is twice its length, plus 1 for standard error. A
- * command that prints nothing has no file. The file is not synced, so it ends with an empty chunk
- * of standard error, by which a reader can tell whether a power cut has truncated it. */
+/* Stores and prints the output of one start of a job.
+ *
+ * To keep standard output and standard error apart and in order, the file consists of chunks. Each
+ * chunk follows a guint32 that is twice its length, plus 1 for standard error. A command that
+ * prints nothing has no file. The file is not synced, so it ends with an empty chunk of standard
+ * error, by which a reader can tell whether a power cut has truncated it. */
 #pragma once
 
 #include "cli/jobs/run/queue.h"
 
 G_BEGIN_DECLS
 
-/* Appends to the output of the latest start. @fd: -1 at first; see hw_run_output_close().
- * @stream: STDOUT_FILENO or STDERR_FILENO. Returns: 0, an errno, or -1 if that would use the
- * reserve of the disk. */
+/* Appends to the output of the latest start. @fd: (inout): -1 at first, which creates the file;
+ * close it with hw_run_output_close(). @stream: STDOUT_FILENO or STDERR_FILENO. Returns: 0, an
+ * errno, or -1 if the write would use the reserve of free space (see disk.h). */
 int hw_run_output_append (
   const HwRunJob *job, int *fd, int stream, const char *bytes, gsize length);
 /* Writes the final chunk and closes @fd. Returns: 0 or an errno. */

@@ -17,12 +17,11 @@ G_BEGIN_DECLS
 
 /* Describes the current folder of this process. */
 HwRunPlace hw_run_place_get (void);
-/* Whether the path of the folder of @command leads to a different directory in this mount namespace
- * than in the caller's. A directory that was replaced within one namespace counts as the same. */
+/* Whether the working directory of @command is a different directory in this mount namespace than
+ * in the caller's. A directory that was replaced within one namespace counts as the same. */
 gboolean hw_run_place_differs (const HwRunCommand *command);
 
-/* For the caller: fails if the worker sees a different directory at the path of the folder of
- * @command. */
+/* For the caller: fails if the worker sees a different directory at the path `command->folder`. */
 gboolean hw_run_place_check (HwRunQueue *queue,
                              const char *record,
                              const HwRunCommand *command,

@@ -20,7 +20,8 @@
 #define NAME_LENGTH_MAX  128
 #define ADOPTION_POLLS   30
 #define ADOPTION_POLL_US (100 * G_TIME_SPAN_MILLISECOND)
-/* After a restore, a bus has a new epoch, and ids that start at the time in microseconds. */
+/* A bus that was restored from a backup has a new epoch, and its ids continue from the time in
+ * microseconds. So an id of at least this value indicates a restore. */
 #define RESTORED_ID_MIN G_GUINT64_CONSTANT (1000000000000000)
 
 /* --- The user's own headwayd ----------------------------------------------------------------- */
@@ -128,8 +129,8 @@ hw_run_dup_name_of_folder (const char *folder)
   return g_strndup (name, strcspn (name, "@"));
 }
 
-/* Returns: (transfer full) (nullable): the directory of a queue with this @name that was used last,
- * unless that was before @since_us. */
+/* Returns: (transfer full) (nullable): the most recently modified directory of a queue called
+ * @name, or NULL if none has been modified since @since_us. */
 static char *
 find_youngest (const char *name, guint64 since_us)
 {
@@ -282,8 +283,8 @@ hw_run_queue_repair (HwRunQueue *self)
   return g_strcmp0 (folder, self->folder) == 0 && make_folder (root, folder, NULL);
 }
 
-/* Whether neither a directory nor a bus of this machine has @name. Asking for the description would
- * make headwayd join a cluster bus of that name. */
+/* Whether neither a directory nor a bus of this machine has @name. This lists the buses, because
+ * describing the bus would make headwayd join a cluster bus of that name. */
 static gboolean
 is_new_name (HeadwayClient *client, const char *name)
 {
@@ -417,8 +418,8 @@ lock_queues (const char *root, GError **error)
   return -1;
 }
 
-/* Any answer will do. A question about the queue would make this machine join a cluster's bus of
- * that name. */
+/* Whether headwayd answers at all, even with an error. This lists the buses, because a request
+ * about the queue would make headwayd join a cluster bus of that name. */
 static gboolean
 is_reachable (HwCli *cli, GError **error)
 {

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* A queue of commands is a bus with one group, and the directory NAME@EPOCH with its records. That
- * directory is also the proof that `headway run` has created the bus: whoever else creates one has
- * every permission on it. */
+/* Opens, creates and removes the queues of `headway run`.
+ *
+ * A queue of commands is a bus with one group, together with the directory NAME@EPOCH that holds
+ * its records. The directory also proves that `headway run` created the bus. A bus without such a
+ * directory is not used, because whoever created it has every permission on it. */
 #pragma once
 
 #include "cli/cli.h"
@@ -9,13 +11,13 @@
 
 G_BEGIN_DECLS
 
-/* The live page knows this name too. */
+/* The name of the group. The live page (data/page) has a copy of this name. */
 #define HW_RUN_GROUP        "headway-run"
 #define HW_RUN_QUEUE        "run"
 #define HW_RUN_BATCH_QUEUE  "batch"
 #define HW_RUN_PARALLEL_MAX 256
-/* The worker counts the attempts of each command. Those of the group only bound how often a job
- * comes back after its worker or its lease was lost. */
+/* The `attempts` option of the group. The worker itself counts the attempts of each command, so
+ * this only limits how often a job is delivered again after its worker or its lease was lost. */
 #define HW_RUN_GROUP_ATTEMPTS 1000
 
 typedef struct
@@ -24,11 +26,15 @@ typedef struct
   HeadwayClient *client;
   char *name; /* owned, as is the next */
   char *folder;
-  gboolean is_restored;        /* from a backup, so `folder` is that of an earlier epoch */
-  guint n_restarts;            /* of the worker, since one was last seen running */
+  /* The bus was restored from a backup, so `folder` is named after an earlier epoch. */
+  gboolean is_restored;
+  /* How often this process has restarted the worker since it last found one running. */
+  guint n_restarts;
   gboolean has_obstacle;       /* the user was told of a pause or a full disk */
   gboolean has_started_worker; /* this process has started a worker */
-  gint64 quiet_mtime_ns;       /* of `folder`, when it was last found without notes */
+  /* The modification time of `folder` when it last had no reading.* or probe.* file (see resume.h),
+   * or 0. */
+  gint64 quiet_mtime_ns;
 } HwRunQueue;
 
 /* Fails with HW_CLI_ERROR_USAGE if @cli names a headwayd of the system or of another machine. */
@@ -39,7 +45,7 @@ char *hw_run_dup_state_home (void);
 char *hw_run_dup_root (GError **error);
 /* Returns: (transfer full) (nullable): the directories of all queues, also of closed ones. */
 GPtrArray *hw_run_list_folders (GError **error);
-/* Returns: (transfer full): the name of the queue of such a directory. */
+/* Returns: (transfer full): the name of the queue whose directory is @folder. */
 char *hw_run_dup_name_of_folder (const char *folder);
 
 /* Returns: (transfer full) (nullable): the existing queue @name. The error is
@@ -55,14 +61,14 @@ HwRunQueue *hw_run_queue_ensure (
 void hw_run_queue_free (HwRunQueue *self);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwRunQueue, hw_run_queue_free)
 
-/* Waits for the lock under which queues are created and their limits change. Returns: a descriptor
- * that holds it until it is closed, or -1. */
+/* Waits for the file lock that serializes the creation of queues and changes of their limits.
+ * Returns: a descriptor that holds the lock until it is closed, or -1. */
 int hw_run_queue_lock (HwRunQueue *self, GError **error);
 gboolean hw_run_queue_set_limit (HwRunQueue *self, guint limit, GError **error);
-/* Returns: how many jobs of the queue may run at once, or 1 if headwayd does not tell. */
+/* Returns: how many jobs of the queue may run at once, or 1 if the request to headwayd fails. */
 guint hw_run_queue_fetch_limit (HwRunQueue *self);
 
-/* Whether the bus is known to have been closed, even if there is a new one of its name. */
+/* Whether the bus is known to have been closed, even if a new bus has the same name by now. */
 gboolean hw_run_queue_is_closed (HwRunQueue *self);
 /* Fails with HW_CLI_ERROR_FAILED if the bus or its group is known to be gone. */
 gboolean hw_run_queue_check (HwRunQueue *self, GError **error);

@@ -13,6 +13,7 @@
  *   N.now     row N is to start without waiting for its time
  *   halted    a job of a batch with --halt has failed
  *   sigint    the caller has cancelled its jobs because of Ctrl-C
+ *   unread    the batch has ended before all of its input was queued
  *
  * Numbers are in the byte order of the machine. Version 0.4 uses these files too, so it must not
  * run a job whose terms it would ignore. The event of such a job names its record under another
@@ -32,7 +33,8 @@ G_BEGIN_DECLS
 #define HW_RUN_SIGINT "sigint"
 #define HW_RUN_UNREAD "unread"
 
-/* A flag in `n_failures` of a job that has ended: its output file was written completely. */
+/* A flag that shares `n_failures` with the count. It is set when the job has ended and its output
+ * file was written completely. */
 #define HW_RUN_HAS_OUTPUT 0x8000
 /* A value of `shown_start`: --continue has queued the row again, and none of its new starts has
  * been printed. */
@@ -44,7 +46,9 @@ typedef enum
   HW_RUN_STARTED,
   HW_RUN_SUCCEEDED,
   HW_RUN_FAILED,
-  HW_RUN_DEAD_LETTER, /* headwayd has the failure, so only a retry delivers the job again */
+  /* Headwayd has stored the failure, so a further delivery means that the user has retried the
+   * job. */
+  HW_RUN_DEAD_LETTER,
 } HwRunState;
 
 typedef enum
@@ -58,7 +62,8 @@ typedef enum
   HW_RUN_NO_FILE,
   HW_RUN_NO_ROOM,
   HW_RUN_OTHER_FOLDER,
-  HW_RUN_UNMET,   /* the code is the index of the id in `after` */
+  /* A job of --after has not succeeded; the code is the index of its id in `after`. */
+  HW_RUN_UNMET,
   HW_RUN_CUT_OFF, /* the job stands for batch input that was cut off, and has no item */
 } HwRunCause;
 
@@ -136,11 +141,13 @@ gboolean hw_run_record_write (const char *record,
                               gsize size,
                               GError **error);
 
-/* Returns: (transfer full) (nullable): NULL with G_FILE_ERROR_NOENT if there is no such row. */
+/* Returns: (transfer full) (nullable): the job in row @index, or NULL with G_FILE_ERROR_NOENT if
+ * there is no such row. */
 HwRunJob *hw_run_job_load (const char *record, guint64 index, GError **error);
-/* Returns: (transfer full) (nullable): the job in the directory @parent that is bound to the
- * event @id with this `_meta`, (nullable). The error is G_FILE_ERROR_NOENT if there is none, and
- * G_FILE_ERROR_AGAIN if there is none yet. */
+/* Loads the job that the event @id refers to. @meta: (nullable): the `_meta` of the event, which
+ * names a row of a record in the directory @parent. Returns: (transfer full) (nullable). The error
+ * is G_FILE_ERROR_NOENT if that row is missing or has another id, and G_FILE_ERROR_AGAIN if the
+ * publisher has yet to write the id into the row. */
 HwRunJob *hw_run_job_load_event (const char *parent, guint64 id, const char *meta, GError **error);
 /* Like hw_run_job_load_event(), for a job of which only the id is known. This may read every
  * record. */
@@ -159,12 +166,13 @@ gboolean hw_run_job_reload (HwRunJob *self, GError **error);
 /* Writes the mark to the row. Only the state HW_RUN_STARTED is synced, because losing it in a power
  * cut could run the command twice. */
 gboolean hw_run_job_save_mark (const HwRunJob *self, GError **error);
-/* Records that headwayd has made a dead letter of the job, so that the next delivery counts as a
- * retry. Does nothing unless the mark says that the job has started or failed. */
+/* Records that headwayd has stored the job as failed, so that the next delivery counts as a retry
+ * by the user. Does nothing unless the mark says that the job has started or failed. */
 gboolean hw_run_job_confirm (HwRunJob *self, GError **error);
 /* Returns: (transfer full) (nullable): the item of a job of a batch. */
 char *hw_run_job_dup_item (const HwRunJob *self, GError **error);
-/* Lets the job start without waiting for --at or for the pause between its attempts, once. */
+/* Creates the file N.now, which lets the next start of the job skip the wait for --at or the pause
+ * between two attempts. */
 gboolean hw_run_job_hurry (const HwRunJob *self, GError **error);
 gboolean hw_run_job_is_hurried (const HwRunJob *self);
 void hw_run_job_clear_hurry (const HwRunJob *self);

@@ -12,10 +12,12 @@
 #include <sys/stat.h>
 
 #define JOBS_PER_CALL 4096
-/* The coarsest time stamps of a file system are two seconds apart. */
+/* The coarsest timestamps of any file system have a resolution of two seconds, so a modification
+ * time is trusted only after this long. */
 #define SETTLED_SECONDS 3
 
-/* Returns: the time of the last change to @folder, or 0 if a further change could get the same. */
+/* Returns: the modification time of @folder, or 0 if it is so recent that a further change could
+ * get the same timestamp. */
 static gint64
 get_settled_mtime_ns (const char *folder)
 {
@@ -34,7 +36,8 @@ hw_run_read_notes (HwRunQueue *queue, gboolean is_worker)
   g_autoptr (GDir) entries = NULL;
   gboolean has_queued = FALSE;
 
-  /* The folder also has the records of all past commands, so listing it is expensive. */
+  /* Skip the listing if the directory has not changed since it last had no notes. It also holds the
+   * records of all past commands, so listing it is expensive. */
   if (mtime_ns != 0 && mtime_ns == queue->quiet_mtime_ns)
     return FALSE;
   entries = g_dir_open (queue->folder, 0, NULL);
@@ -45,7 +48,8 @@ hw_run_read_notes (HwRunQueue *queue, gboolean is_worker)
 
       if (!is_reading && !g_str_has_prefix (name, HW_RUN_PROBE_PREFIX))
         continue;
-      /* The writer of a note can die without changing the folder. */
+      /* List the directory again next time, because the writer of this note can die without
+       * changing the modification time. */
       queue->quiet_mtime_ns = 0;
       if (is_reading)
         has_queued = hw_run_submission_note_cut (queue, name) || has_queued;
@@ -88,7 +92,8 @@ prepare_job (GVariant *listed, HwRunJob *job, gboolean has_ids, gint64 *correcti
   return !is_early || hw_run_job_hurry (job, error);
 }
 
-/* Returns: (transfer floating): the states of @selector that a retry concerns. */
+/* Returns: (transfer floating): the states in which the jobs of @selector may need
+ * prepare_job(). */
 static GVariant *
 select_states (GVariant *selector, gboolean is_only_failed, gboolean has_ids)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* Gets the jobs of a queue of commands going again. */
+/* Restarts the work on a queue of commands, after a reboot or when the user retries jobs. */
 #pragma once
 
 #include "cli/jobs/run/queue.h"
@@ -11,17 +11,17 @@ gboolean hw_run_resume_queue (HwRunQueue *queue, GError **error);
 /* Calls hw_run_resume_queue() for every open queue. Returns the exit status. */
 int hw_run_resume_all (HwCli *cli);
 
-/* Handles the notes that other processes have left in the directory of @queue: the files
- * reading.RECORD (see submission.h) and, if @is_worker, probe.RECORD (see place.h). Returns:
- * whether a job was queued for input that was cut off. */
+/* Handles the notes in the directory of @queue. A note is a file that another process has left
+ * there: reading.RECORD (see submission.h), or probe.RECORD (see place.h), which is answered only
+ * if @is_worker. Returns: whether a job was queued for input that was cut off. */
 gboolean hw_run_read_notes (HwRunQueue *queue, gboolean is_worker);
 
 /* The following functions do nothing unless @bus is a queue of commands. */
 
-/* Call this before retrying the jobs of @selector, (transfer floating). It lets dead letters start
+/* Call this before retrying the jobs of @selector, (transfer floating). It lets failed jobs start
  * again, even if their worker has not seen headwayd confirm the failure, and ends the delays that
  * only the worker knows of. @correction: (out) (optional): what to add to the number of retried
- * jobs that headwayd reports; NULL if only failed jobs are retried. */
+ * jobs that headwayd reports. Pass NULL if only failed jobs are retried. */
 gboolean hw_run_prepare_retry (
   HwCli *cli, const char *bus, GVariant *selector, gint64 *correction, GError **error);
 /* Starts a worker if one is needed. Call this after anything that can make a job runnable. */

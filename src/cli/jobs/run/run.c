@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* `headway run`: what a call queues, and the wait for one command. */
+/* The entry point of `headway run`. It builds and checks the command to be queued, submits it, and
+ * waits for a single command. batch.c waits for batches, and worker.c runs the commands. */
 #include "config.h"
 
 #include "cli/dbus.h"
@@ -22,7 +23,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* How long a publish, and the last outcomes of the worker, wait for a headwayd that is away. */
+/* How long a publisher retries its publish, and a worker the report of its last outcomes, while
+ * headwayd is unreachable. */
 #define PUBLISH_RETRY_MS 30000
 #define WORKER_RETRY_MS  5000
 
@@ -236,9 +238,11 @@ find_unsuccessful_command (HwCli *cli, guint64 id)
   return g_variant_get_child_value (jobs, 0);
 }
 
-/* For a batch without --queue. Each queue numbers its own jobs, so the id that a single command has
- * printed can also be that of an old job of a batch. Fails if that would start the batch wrongly,
- * and warns if it may. */
+/* Checks --after for a batch without --queue. Such a batch is in the queue `batch`, whereas single
+ * commands are in the queue `run`, and each queue numbers its own jobs. So the user may have given
+ * the id of a single command, which is also the id of an old job of a batch. Fails if that old job
+ * has succeeded and the single command has not, because the batch would start too early. Only warns
+ * if the old job has not succeeded, or the single command was cancelled. */
 static gboolean
 check_after_is_unambiguous (HwCli *cli, const HwRunCommand *command, GError **error)
 {
@@ -246,7 +250,8 @@ check_after_is_unambiguous (HwCli *cli, const HwRunCommand *command, GError **er
 
   if (command->n_after > 0)
     batches = hw_run_queue_find (cli, HW_RUN_BATCH_QUEUE);
-  /* One id at a time, because an id that the queue has not reached fails the whole request. */
+  /* Ask for one id at a time, because an id that the queue has not reached yet fails the whole
+   * request. */
   for (gsize i = 0; i < command->n_after; i++)
     {
       guint64 id = command->after[i];
@@ -298,7 +303,7 @@ check_versions (HwRunQueue *queue, HwRunCommand *command, GError **error)
   return FALSE;
 }
 
-/* Says what can keep a job that nobody waits for from running. */
+/* Tells a user who does not wait for the job what could keep it from running. */
 static void
 say_conditions (HwRunQueue *queue, const HwRunCommand *command)
 {
@@ -323,8 +328,9 @@ say_limit (HwRunQueue *queue, guint limit)
                 HW_CLI_NUMBER (limit));
 }
 
-/* Makes the @limit of a batch that of its queue, unless this would slow down another batch. The
- * @submission exists by now, so of two batches that start together, at least one sees the other. */
+/* Sets the limit of the queue to the @limit of a batch, unless that would slow down another batch.
+ * The @submission and its file reading.RECORD exist by now, so if two batches start together, at
+ * least one of them sees the other. */
 static gboolean
 apply_batch_limit (HwRunSubmission *submission, guint limit, GError **error)
 {
@@ -334,8 +340,8 @@ apply_batch_limit (HwRunSubmission *submission, guint limit, GError **error)
 
   if (lock < 0)
     return FALSE;
-  /* With a headwayd or a worker of version 0.4, only the limit of the queue can restrain a batch.
-   */
+  /* Lower the limit in any case if headwayd or the worker is of version 0.4, which cannot limit a
+   * single batch. */
   is_kept = submission->command->cap > 0 && hw_run_queue_fetch_limit (queue) > limit &&
             hw_run_submission_has_other_batch (submission) && !hw_run_has_old_worker (queue);
   is_set = !is_kept && hw_run_queue_set_limit (queue, limit, error);
@@ -364,7 +370,8 @@ ensure_queue (HwCli *cli, const char *name, const HwRunOptions *options, GError 
 
 /* --- The call -------------------------------------------------------------------------------- */
 
-/* Gives the record its standard input: ours with --stdin, or else that of the record @earlier. */
+/* Stores the standard input for the command: that of this process with --stdin, or with --again the
+ * input in the record @earlier. */
 static gboolean
 store_input (HwRunSubmission *submission,
              const char *earlier,
@@ -378,7 +385,7 @@ store_input (HwRunSubmission *submission,
   return TRUE;
 }
 
-/* @earlier: (nullable): the record of --again. */
+/* @earlier: (nullable): with --again, the record of the job that is repeated. */
 static int
 submit (HwRunQueue *queue, HwRunCommand *command, const char *earlier, const HwRunOptions *options)
 {

@@ -35,7 +35,8 @@ is_retried (HwRunSeries *series, guint64 id)
   return g_tree_lookup_node (series->retried, &id) != NULL;
 }
 
-/* Finds the jobs that an earlier worker has left during an attempt or between two. */
+/* Fills `retried` with the jobs that an earlier worker has left during an attempt or between two
+ * attempts. */
 static void
 load_retried (HwRunSeries *series)
 {
@@ -45,9 +46,12 @@ load_retried (HwRunSeries *series)
       add_id (series->retried, job.row.id);
 }
 
-/* headwayd alternates between woken jobs and those that it has never delivered, so only a limit
- * keeps a batch in order. One that has none borrows that of the queue, from a retry until no job is
- * parked. */
+/* Sets the limit that keeps a batch in order after a retry.
+ *
+ * headwayd alternates between woken jobs and jobs that it has never delivered, so new jobs would
+ * overtake parked ones. Only exceeds_cap() prevents that, and it needs a limit. So a batch without
+ * a limit of its own borrows that of the queue, from the time when one of its jobs is retried until
+ * no job is parked. */
 static void
 update_cap (HwRunRoster *self, HwRunSeries *series)
 {
@@ -59,8 +63,9 @@ update_cap (HwRunRoster *self, HwRunSeries *series)
     series->cap = series->command.cap;
 }
 
-/* The wait for --after or --at can end before the worker has seen all jobs. With --halt, those must
- * not overtake the parked ones, so the batch borrows a limit then too. */
+/* The wait for --after or --at can end before headwayd has delivered all jobs of the batch. With
+ * --halt, the undelivered jobs must not overtake the parked ones, so the batch borrows the limit of
+ * the queue, as in update_cap(). */
 static void
 begin_catching_up (HwRunRoster *self, HwRunSeries *series)
 {
@@ -110,7 +115,8 @@ hw_run_roster_get (HwRunRoster *self, const char *record, GError **error)
       if (command.halts && command.attempts > 1)
         load_retried (series);
       update_cap (self, series);
-      /* The caller may have met another worker, so the log gets this warning too. */
+      /* Write this warning to the worker's log too, because the caller may have checked the nice
+       * value of an earlier worker. */
       hw_run_warn_of_nice (self->queue, &command, getpriority (PRIO_PROCESS, 0));
       command = (HwRunCommand){ 0 };
       g_hash_table_insert (self->series, series->record, series);
@@ -251,7 +257,8 @@ follow (HwRunRoster *self, HwRunSeries *series)
 static HwRunVerdict
 park (HwRunSeries *series, const HwRunJob *job, HeadwayJob *delivery, char *reason)
 {
-  /* Nothing is woken while a job is being retried, so that job has to come back by itself. */
+  /* wake() does nothing while a job of the series is being retried. So if this is such a job,
+   * postpone it only briefly, and let headwayd deliver it again without being asked. */
   if (is_retried (series, job->row.id))
     headway_job_postpone (delivery, reason, RECHECK_MS);
   else
@@ -272,7 +279,8 @@ refuse (HwRunJob *job, HwRunCause cause, int code)
 }
 
 /* Whether starting the job @id would exceed the limit of its batch. Parked jobs with lower ids
- * count as running, so that they start first, unless they are waiting for this one. */
+ * count as running, so that they start first. They do not count if @id is being retried, because
+ * they are then waiting for it. */
 static gboolean
 exceeds_cap (HwRunSeries *series, guint64 id)
 {
@@ -443,8 +451,9 @@ hw_run_roster_wake_inherited (HwRunRoster *self)
     }
 }
 
-/* Forgets those of the first @max jobs of @set that were cancelled or have otherwise ended.
- * Returns: whether all of them had, so that the caller should check further ones. */
+/* Checks the @max lowest ids of @set, and removes those whose jobs were cancelled or have otherwise
+ * ended. Returns: whether it has removed all that it checked, so that the caller should check
+ * further ids. */
 static gboolean
 drop_cancelled (HwRunRoster *self, GTree *set, guint max)
 {
@@ -468,7 +477,8 @@ drop_cancelled (HwRunRoster *self, GTree *set, guint max)
   return jobs != NULL && g_variant_n_children (jobs) == n;
 }
 
-/* Returns: (transfer full): the set of the awaited ids whose jobs are known to be unfinished. */
+/* Returns: (transfer full): the set of ids that parked jobs wait for with --after, and whose jobs
+ * are known to be unfinished. */
 static GHashTable *
 list_open (HwRunRoster *self)
 {

@@ -20,7 +20,9 @@ typedef struct
 {
   char *record; /* owned */
   HwRunCommand command;
-  guint cap; /* `command.cap`, or the limit that a batch without one has after a wait */
+  /* How many jobs may run at once, or 0 for no limit. This is `command.cap`, except that a batch
+   * without a limit borrows that of the queue for a while; see update_cap(). */
+  guint cap;
   guint n_running;
   guint n_followed; /* how many jobs at the start of `command.after` have succeeded */
   GTree *parked;    /* owned: the ids (owned) of the parked jobs */
@@ -55,7 +57,7 @@ typedef enum
   HW_RUN_VERDICT_FAILED,  /* the job cannot run; the cause is in its mark */
 } HwRunVerdict;
 
-/* Whether an --after for the job @id of @queue is met already. */
+/* Whether the job @id of @queue has succeeded, so that an --after with that id would not wait. */
 gboolean hw_run_has_succeeded (HwRunQueue *queue, guint64 id);
 
 /* Decides whether @job may start now. If not, the job is postponed, cancelled or marked failed. */
@@ -67,9 +69,9 @@ HwRunVerdict hw_run_roster_judge (HwRunRoster *self,
 /* Assigns a slot to a job of @series that is starting. Returns: the slot, counted from 1. */
 guint hw_run_roster_occupy (HwRunRoster *self, HwRunSeries *series);
 void hw_run_roster_vacate (HwRunRoster *self, HwRunSeries *series, guint slot);
-/* Halts a batch with --halt if @job has failed, and holds it back while @job has attempts left.
- * Call this before reporting the outcome, so that the waiting jobs are cancelled before headwayd
- * can deliver the next one. */
+/* For a batch with --halt: halts the batch if @job has failed for good, and holds back its other
+ * jobs while @job is being retried. Call this before reporting the outcome, so that the waiting
+ * jobs are cancelled before headwayd can deliver the next one. */
 void hw_run_roster_note_outcome (HwRunRoster *self, HwRunSeries *series, const HwRunJob *job);
 
 /* Wakes the parked jobs that may start now that the job @ended_id has an outcome. */

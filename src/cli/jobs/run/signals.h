@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* The signals that end a `headway run` that publishes or waits. They only set a flag, so that no
- * job is left half queued. A second one ends the process. */
+/* Handles the signals that end `headway run` while it publishes or waits. The first signal only
+ * sets a flag, so that no job is left half queued. A second signal ends the process. */
 #pragma once
 
 #include "cli/jobs/run/queue.h"

@@ -107,7 +107,8 @@ is_pipe_with_writer (const struct stat *input)
   return S_ISFIFO (input->st_mode) && g_poll (&end, 1, 0) == 0;
 }
 
-/* Whether the link @path in /proc leads to @input, or /proc does not tell. */
+/* Whether the link @path in /proc refers to the file @input. Also TRUE if the link exists but
+ * cannot be examined. */
 static gboolean
 may_lead_to (const char *path, const struct stat *input)
 {
@@ -142,7 +143,7 @@ is_wrapper (pid_t pid, const struct stat *input)
          memcmp (theirs + n_theirs - n_ours, ours, n_ours) == 0 && may_lead_to (path, input);
 }
 
-/* Returns: the nearest ancestor that is not a wrapper, or 0 if /proc does not tell. */
+/* Returns: the nearest ancestor that is not a wrapper, or 0 if /proc cannot be read. */
 static pid_t
 find_parent (const struct stat *input)
 {
@@ -162,9 +163,11 @@ find_parent (const struct stat *input)
   return pid;
 }
 
-/* Whether the pipe @input may be the parent's. A shell in a `while read` loop has it as its own
- * standard input. sshd holds the other end whether or not there will be any data. Other descriptors
- * for reading do not count, because a shell has one until it has started the whole pipeline. */
+/* Whether the pipe @input may belong to the parent process, instead of being set up for this call.
+ * There are two such cases. A shell in a `while read` loop has the pipe as its own standard input.
+ * sshd holds the writing end whether or not it will send any data, so a writing end counts while
+ * the pipe is empty. Other reading ends do not count, because a shell keeps one open until it has
+ * started the whole pipeline. */
 static gboolean
 may_belong_to_parent (const struct stat *input, gboolean has_data)
 {
@@ -189,7 +192,8 @@ may_belong_to_parent (const struct stat *input, gboolean has_data)
 static gboolean
 is_meant_for_call (const struct stat *input)
 {
-  /* In the other order, a writer could write and exit between the two checks. */
+  /* Check for a writer first. In the other order, a writer could write and exit between the two
+   * checks, and both would miss it. */
   gboolean has_writer = is_pipe_with_writer (input);
   gboolean has_data = is_pipe_with_data (input);
 
@@ -197,7 +201,7 @@ is_meant_for_call (const struct stat *input)
     return input->st_size > 0 && lseek (STDIN_FILENO, 0, SEEK_CUR) == 0;
   if (!(has_data || has_writer) || may_belong_to_parent (input, has_data))
     return FALSE;
-  /* The parent may just have closed its end without writing anything. */
+  /* Check again, because the parent may just have closed its end without writing anything. */
   return is_pipe_with_writer (input) || is_pipe_with_data (input);
 }
 

@@ -68,7 +68,8 @@ take_over (HwRunQueue *queue, const HwRunCommand *command, char *record)
   self->n_jobs = 1;
   if (flock (self->lock, LOCK_EX | LOCK_NB) < 0)
     return NULL;
-  /* The last rows were never queued if they have no id, unless they were to be sent again. */
+  /* Ignore rows without an id at the end of the file, because they were never queued. A row that an
+   * earlier --continue was about to queue again has no id either, but does count. */
   for (last.index = hw_run_record_measure (record, "jobs") / sizeof last.row; last.index-- > 0;)
     if (!hw_run_job_reload (&last, NULL) || last.row.id != 0 ||
         last.row.shown_start == HW_RUN_RESENT)
@@ -147,8 +148,8 @@ hw_run_submission_has_started (HwRunSubmission *self)
   return hw_run_job_reload (&first, NULL) && first.row.mark.n_starts > 0;
 }
 
-/* A batch removes its file reading.RECORD after it has queued its last job, so look in that order.
- */
+/* Look for the files reading.RECORD first, and for jobs second. A batch removes its file after it
+ * has queued its last job, so the other order could miss both. */
 gboolean
 hw_run_submission_has_other_batch (HwRunSubmission *self)
 {
@@ -312,8 +313,9 @@ send_parcel (HwRunSubmission *self, Parcel *parcel, GError **error)
 {
   g_autoptr (GError) cause = NULL;
 
-  /* Check that the queue still exists if time may have passed since it was opened. A publish would
-   * create a closed bus again, and would make no job without the group. */
+  /* Check that the queue still exists if time may have passed since it was opened. If the bus was
+   * closed, a publish would create it again without the group, and the events would never become
+   * jobs. */
   if ((self->command->takes_item || self->command->has_input || self->n_refused > 0) &&
       !hw_run_queue_check (self->queue, error))
     return FALSE;
@@ -373,8 +375,9 @@ hw_run_submission_add (HwRunSubmission *self, GPtrArray *items, GError **error)
 
 /* --- Sending rows again ---------------------------------------------------------------------- */
 
-/* Cancels the failed jobs of the @n rows from @first on, whose place new ones will take. Returns:
- * (transfer full) (nullable): those of their jobs that are unfinished or done. */
+/* Cancels the failed jobs in the @n rows from @first on, because new jobs will replace them.
+ * Returns: (transfer full) (nullable): the list of the unfinished and done jobs among those rows
+ * that are not marked as successful. */
 static GVariant *
 clear_failed (HwRunSubmission *self, guint64 first, guint n, GError **error)
 {

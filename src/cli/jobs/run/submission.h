@@ -24,7 +24,8 @@ typedef struct
   guint64 last_id;
   guint64 n_item_bytes;
   guint n_refused; /* the size of the last publish if that was refused, or else 0 */
-  gint64 stuck_us; /* since when the queue is full without an unfinished job, or 0 */
+  /* When a publish was first refused although the queue had no unfinished job, or 0. */
+  gint64 stuck_us;
   gboolean is_reading;
   gboolean has_checked_worker;
 } HwRunSubmission;
@@ -33,13 +34,13 @@ typedef struct
 HwRunSubmission *hw_run_submission_new (HwRunQueue *queue,
                                         const HwRunCommand *command,
                                         GError **error);
-/* Takes over the batch with @topic, unless somebody still waits for it. @command: (out): outlives
- * the result. Returns: (transfer full) (nullable). */
+/* Takes over the batch with @topic for --continue. Fails if another process still waits for that
+ * batch. @command: (out): must outlive the result. Returns: (transfer full) (nullable). */
 HwRunSubmission *hw_run_submission_reopen (HwRunQueue *queue,
                                            const char *topic,
                                            HwRunCommand *command,
                                            GError **error);
-/* Removes the record if it has no job. */
+/* Also removes the record if it has no job, and starts a worker if the input was cut off. */
 void hw_run_submission_free (HwRunSubmission *self);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwRunSubmission, hw_run_submission_free)
 
@@ -49,8 +50,9 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwRunSubmission, hw_run_submission_free)
  * whether the jobs were queued. */
 gboolean hw_run_submission_add (HwRunSubmission *self, GPtrArray *items, GError **error);
 /* Like hw_run_submission_add(), for --continue. @n_unsent: (inout): how many rows at the end of the
- * record remain to be examined. Each call examines some, and queues those again, with new ids, that
- * have neither succeeded nor an unfinished job. Adds the number of successful rows to @n_done. */
+ * record remain to be examined. Each call examines some of them. It queues a row again, with a new
+ * id, unless its job has succeeded or is still unfinished. Adds the number of successful rows to
+ * @n_done. */
 gboolean hw_run_submission_resend (HwRunSubmission *self,
                                    guint64 *n_unsent,
                                    guint64 *n_done,

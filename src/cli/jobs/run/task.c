@@ -25,14 +25,14 @@ struct _HwRunTask
   HwRunJob *job; /* owned, as are the next three */
   GPtrArray *deliveries;
   GCancellable *terminate;
-  GSource *cancel_source; /* of the latest delivery */
+  GSource *cancel_source; /* watches the cancellable of the latest delivery */
   HwCliChild *child;      /* borrowed, outlives self */
   HwRunTaskFunc func;
   gpointer user_data; /* borrowed, outlives self */
   int output_fd;
   HwRunTimes times;
   gint64 start_us; /* monotonic */
-  /* Why the command is being ended, or HW_RUN_EXITED. */
+  /* Why the worker is ending the command, or HW_RUN_EXITED if it is not. */
   HwRunCause cause;
   int code;
 };
@@ -67,7 +67,8 @@ finish (HwRunTask *self, HwRunCause cause, int code)
 static void
 terminate (HwRunTask *self, HwRunCause cause, int code)
 {
-  /* A command that has exited keeps its status, although its last output is still awaited. */
+  /* If the command has already exited, and only its last output is awaited, it keeps its own exit
+   * status. A failure to store the output replaces that status in any case. */
   if (cause == HW_RUN_NO_FILE || cause == HW_RUN_NO_ROOM ||
       (self->cause == HW_RUN_EXITED && !hw_cli_child_has_exited (self->child)))
     {
@@ -94,7 +95,8 @@ hw_run_task_has_lost_lease (HwRunTask *self)
 void
 hw_run_task_cancel (HwRunTask *self)
 {
-  /* Both the bell and the lease report a cancellation. */
+  /* A cancellation can arrive twice, through the bell (see bell.h) and through the lease. Act only
+   * on the first. */
   if (self->cause != HW_RUN_EXITED)
     return;
   if (hw_cli_child_has_exited (self->child) ||
@@ -154,7 +156,8 @@ on_exited (HwCliChild *child, const HwCliChildResult *result, gpointer user_data
 
   self->times.duration_us = MAX (result->exit_us - self->start_us, 0);
   hw_run_times_save (self->job, self->times);
-  /* A program that catches SIGTERM may exit with 0 although its work is not done. */
+  /* If the worker has ended the command, ignore the exit status. A program that catches SIGTERM may
+   * exit with 0 although its work is not done. */
   if (self->cause != HW_RUN_EXITED)
     finish (self, self->cause, self->code);
   else if (result->signal != 0)
@@ -178,11 +181,12 @@ get_errno (const GError *error)
   for (gsize i = 0; i < G_N_ELEMENTS (codes); i++)
     if (g_error_matches (error, G_SPAWN_ERROR, codes[i][0]))
       return codes[i][1];
-  /* The message in the output has the cause, which is usually a lack of descriptors. */
+  /* Any other error is usually a lack of file descriptors. The message in the job's output has the
+   * real cause. */
   return EAGAIN;
 }
 
-/* Returns: (transfer container): the environment of a job of a batch, with @variable. */
+/* Returns: (transfer container): @environment with @variable in place of any HEADWAY_SLOT. */
 static char **
 add_slot (char **environment, char *variable)
 {
@@ -229,7 +233,7 @@ start (HwRunTask *self, int *code, GError **error)
   *code = 0;
   if (self->job->row.mark.n_failures > 0 || command->at_us != 0)
     hw_run_job_clear_hurry (self->job);
-  /* An earlier Ctrl-C does not concern a job that the user has retried. */
+  /* The user has retried the job, so forget that an earlier Ctrl-C cancelled it. */
   if (self->job->row.mark.state == HW_RUN_DEAD_LETTER)
     hw_run_record_remove (self->job->record, HW_RUN_SIGINT);
   hw_run_job_begin (self->job);

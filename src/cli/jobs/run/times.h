@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* When the latest attempt of each command has started, and for how long it has run. The record of
- * a successful batch is removed at once, so these are in the directory of the queue: `times.N` has
- * an HwRunTimes for each of the 4096 ids from N on. Nothing is synced, and a failure to write only
- * leaves the times unknown. */
+/* Stores when the latest attempt of each command started, and for how long it ran. The record of a
+ * successful batch is removed at once, so these times are kept in the directory of the queue: the
+ * file `times.N` has an HwRunTimes for each of the 4096 ids from N on. Nothing is synced, and a
+ * failure to write only leaves the times unknown. */
 #pragma once
 
 #include "cli/jobs/run/queue.h"

@@ -32,10 +32,13 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-/* After a reboot, the queue waits this long for the job that was running. */
+/* The lease is short because, after a reboot, the queue waits until the lease of the job that was
+ * running has expired. */
 #define LEASE_MS 5000
-/* A take that is sent when a command ends carries its acknowledgment, which saves a request. A
- * worker without room sends one only after this long, to learn of new limits and deliveries. */
+/* How long a worker that is running as many commands as it may waits before it asks for another
+ * job. If a command ends sooner, the request that follows also carries the acknowledgment, which
+ * saves a round trip. The worker still has to ask in the end, to learn of a changed limit or a
+ * repeated delivery. */
 #define FULL_MS          100
 #define BINDING_MS       2
 #define CONFIRM_MS       2000
@@ -52,19 +55,20 @@ typedef struct
   HwRunQueue *queue;     /* borrowed, outlives self */
   HeadwayWorker *worker; /* owned, as are all tables; the key of each is the id of a job */
   GHashTable *tasks;     /* HwRunTask (borrowed) */
-  GHashTable *failures;  /* HwRunJob: reported to headwayd */
-  GHashTable *asked;     /* HwRunJob: the failures whose confirmation is awaited */
+  GHashTable *failures;  /* HwRunJob: reported as failed, and waiting for confirm() */
+  GHashTable *asked;     /* HwRunJob: the failures that confirm() is asking about */
   GCancellable *stop;
   HwRunRoster *roster; /* borrowed, outlives self */
   HwRunExpiry expiry;
-  GQueue deliveries; /* HeadwayJob (owned): the first one cannot start yet */
+  GQueue deliveries; /* HeadwayJob (owned): queued while the first one cannot start */
   guint limit;
   gboolean is_paused; /* whether the group was paused at the last update_limit() */
-  guint64 pausing_id; /* of a job that keeps its place between two attempts */
+  /* The job that is pausing between two attempts and keeps its place in the queue, or 0. */
+  guint64 pausing_id;
   gint64 pause_end_us;
   guint n_ticks;
-  guint n_stale_ticks; /* in a row, at which the session was found to have ended */
-  gboolean hands_over; /* to a worker of the next session */
+  guint n_stale_ticks; /* consecutive ticks that have found the session ended */
+  gboolean hands_over; /* the worker exits, and starts a successor in the next session */
   gboolean lacks_disk; /* the disk is almost full, so no job is taken */
   guint timer;
   gboolean is_taking;
@@ -103,6 +107,9 @@ on_confirmed (GObject *client, GAsyncResult *result, gpointer user_data)
   confirm (self);
 }
 
+/* Asks headwayd to answer once it has stored the failures that were reported. Until a failure is
+ * confirmed in its mark, a further delivery does not count as a retry. Only one request is in
+ * flight at a time. */
 static void
 confirm (Worker *self)
 {
@@ -133,14 +140,16 @@ confirm (Worker *self)
     CONFIRM_MS, NULL, on_confirmed, self);
 }
 
+/* Returns the pause before the next attempt: one second after the first failure, and four times as
+ * long after each further one, up to 4096 seconds. */
 static guint
 get_pause_ms (const HwRunJob *job)
 {
   return RETRY_MS << 2 * MIN (job->row.mark.n_failures - 1, 6);
 }
 
-/* Reports the outcome in the mark of @job, (transfer full). @is_repeat: it has been reported
- * before. */
+/* Reports the outcome in the mark of @job, (transfer full), to headwayd. @is_repeat: the outcome
+ * has been reported before. */
 static void
 report (
   Worker *self, HwRunJob *job, HeadwayJob **deliveries, guint n_deliveries, gboolean is_repeat)
@@ -153,7 +162,8 @@ report (
     is_repeat ? g_strdup_printf (_ ("%s; it was not started again, so repeat a retry"), cause)
               : g_strdup (cause);
 
-  /* An error here only delays the output of the batch, which reads all rows at its end. */
+  /* Tell the waiting batch that this row has an outcome. An error only delays the output, because
+   * the batch reads all rows at its end. */
   if (mark->state != HW_RUN_QUEUED && job->row.item_length > 0)
     hw_run_record_write (job->record, "finished", O_APPEND, 0, &job->index, sizeof job->index,
                          NULL);
@@ -190,6 +200,8 @@ update_limit (Worker *self)
                    (MAX (fds.rlim_cur, FDS_SPARE + FDS_PER_TASK) - FDS_SPARE) / FDS_PER_TASK);
 }
 
+/* Whether the queue runs one command at a time, and the worker is not stopping. This asks headwayd,
+ * and so also updates `limit` and `is_paused`. */
 static gboolean
 is_serial (Worker *self)
 {
@@ -262,11 +274,13 @@ has_room (Worker *self)
   return g_hash_table_size (self->tasks) < self->limit;
 }
 
+/* Settles a @delivery whose files cannot be loaded, without running anything. */
 static void
 refuse (Worker *self, HeadwayJob *delivery, const GError *error)
 {
   hw_run_lock_repair (self->queue);
-  /* The job may be one of a new queue of the same name. */
+  /* The queue may have been closed and created again, in which case this job belongs to the new
+   * queue. So release the job instead of failing it, and stop this worker. */
   if (hw_run_queue_is_closed (self->queue))
     {
       g_cancellable_cancel (self->stop);
@@ -337,7 +351,8 @@ start (Worker *self, HwRunSeries *series, HwRunJob *job, HeadwayJob *delivery)
   return 0;
 }
 
-/* Returns: 0 if @delivery is dealt with, or the milliseconds after which to try again. */
+/* Acts on @delivery according to the mark of its job. Returns: 0 if the delivery is dealt with, or
+ * the milliseconds after which to try again. */
 static guint
 handle (Worker *self, HeadwayJob *delivery)
 {
@@ -387,8 +402,8 @@ is_cancelled (HwRunQueue *queue, guint64 id)
   return (jobs != NULL && g_variant_n_children (jobs) > 0) || !hw_run_queue_check (queue, NULL);
 }
 
-/* Asks headwayd whether running jobs without a lease were cancelled or deleted. For other jobs, the
- * worker learns that when it extends the lease. */
+/* Asks headwayd whether the running jobs that have lost their lease were cancelled or deleted. For
+ * the other jobs, the worker learns that when it extends the lease. */
 static void
 check_leases (Worker *self)
 {
@@ -454,7 +469,8 @@ on_timer (gpointer user_data)
   Worker *self = user_data;
 
   self->timer = 0;
-  /* Only a take tells that the queue is empty, which ends the worker. */
+  /* Ask for a job in spite of a full disk if the queue is empty or the worker is stopping. The
+   * worker exits only when such a request returns without a job. */
   if (self->lacks_disk)
     self->lacks_disk = hw_run_disk_is_short () && !g_cancellable_is_cancelled (self->stop) &&
                        hw_run_queue_is_busy (self->queue, NULL, NULL) > 0;
@@ -531,8 +547,8 @@ has_lost_session (Worker *self)
          hw_run_address_is_stale (self->queue);
 }
 
-/* Ends a worker that has no session and no running command. The marks have the outcomes that it
- * could not report. */
+/* Stops the worker if its session has ended and no command is running. Outcomes that it could not
+ * report stay in the marks, from which its successor reports them. */
 static void
 check_session (Worker *self)
 {
@@ -587,7 +603,8 @@ serve (Worker *self)
   if (bell >= 0)
     close (bell);
   self->roster->worker = NULL;
-  /* Do not wait for confirmations that cannot come. */
+  /* If the worker is stopping and the message bus is unreachable, close the client first, so that
+   * closing the worker does not wait for replies that cannot come. */
   if (g_cancellable_is_cancelled (self->stop) && !hw_cli_reconnect_try (self->queue->client, NULL))
     headway_client_close (self->queue->client);
   headway_worker_close (self->worker);
@@ -627,7 +644,8 @@ hw_run_work (HwRunQueue *queue)
   Worker self = { queue, NULL, tasks, failures, asked, stop, &roster, { queue->cli, stop } };
   guint signals, tick;
 
-  /* The worker serves all callers, so it sheds the nice value of the first as far as it may. */
+  /* The worker has inherited the nice value of the caller that started it, but serves all callers.
+   * So lower the value towards 0, as far as that is permitted. */
   if (getpriority (PRIO_PROCESS, 0) > 0)
     hw_cli_child_set_nice (0);
   if (!hw_run_lock_reopen (queue))

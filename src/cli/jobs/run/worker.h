@@ -1,4 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* The worker of `headway run`: the background process that takes the jobs of one queue from
+ * headwayd, runs their commands, and reports the outcomes. */
 #pragma once
 
 #include "cli/jobs/run/queue.h"
