@@ -30,7 +30,8 @@ dup_shell_advice (void)
     EXAMPLE);
 }
 
-/* The other four fields follow as arguments, and more where a * has become file names. */
+/* If the expression was not quoted, its other four fields follow as separate arguments. There are
+ * even more arguments if the shell has replaced a * with file names. */
 gboolean
 hw_cli_calendar_check_arguments (char **argv)
 {
@@ -57,7 +58,9 @@ hw_cli_calendar_check_arguments (char **argv)
   return TRUE;
 }
 
-/* What follows the five fields may be the command of a line from a crontab. */
+/* Whether one of the first five words of @cron names a file, which suggests that the shell has
+ * expanded a *. Later words do not count, because they may be the command of a line that was copied
+ * from a crontab. */
 static gboolean
 names_file (const char *cron)
 {
@@ -141,7 +144,7 @@ hw_cli_calendar_parse_at (const char *text, gint64 *at_us, char **past, GError *
   gint64 now_us = g_get_real_time ();
   gint64 duration_us;
 
-  /* As a TIME, a duration would be in the past. */
+  /* Refuse a duration such as 20m, which hw_cli_parse_time() would read as a time in the past. */
   if (hw_duration_parse (text, 0, &duration_us))
     return hw_cli_refuse (error, _ ("--at expects a time such as 18:00; use --in for a duration"));
   if (g_ascii_string_to_unsigned (text, 10, SECONDS_MIN, G_MAXUINT64, NULL, NULL))
@@ -149,15 +152,17 @@ hw_cli_calendar_parse_at (const char *text, gint64 *at_us, char **past, GError *
   if (!hw_cli_parse_time ("at", text, now_us, at_us, NULL))
     return hw_cli_refuse (
       error, _ ("--at=%s: expected a time such as 18:00, 6pm, \"tomorrow 9am\" or +20m"), text);
-  /* Only a time of day without a date is valid after "tomorrow". */
+  /* Move a time of day that has passed to tomorrow. If @text has a date, it is not valid after
+   * "tomorrow", so the time stays as it is. */
   if (*at_us <= now_us)
     hw_cli_parse_time ("at", tomorrow, now_us, at_us, NULL);
   if (*at_us - now_us > HW_SCHEDULE_MS_MAX * G_TIME_SPAN_MILLISECOND)
     return hw_cli_refuse (error, _ ("--at can be at most 366 days ahead"));
-  /* A time in whole seconds, such as the output of date(1), may just mean now. */
+  /* Allow two seconds before calling the time past, because a time in whole seconds, such as the
+   * output of date(1), may just mean now. */
   if (*at_us < now_us - 2 * G_TIME_SPAN_SECOND)
     *past = hw_cli_format_time (*at_us);
-  /* The library takes 0 for "not scheduled". */
+  /* Keep the time above 0, which the library takes for "not scheduled". */
   *at_us = MAX (*at_us, G_TIME_SPAN_MILLISECOND);
   return TRUE;
 }

@@ -25,7 +25,7 @@ hw_cli_measure (const char *text)
   return width;
 }
 
-/* Returns: the end of the longest start of @text that is at most @width wide. */
+/* Returns: the end of the longest prefix of @text that is at most @width wide. */
 static const char *
 skip (const char *text, guint width)
 {
@@ -66,7 +66,8 @@ compare_texts (const void *a, const void *b)
   return strcmp (*(const char *const *) a, *(const char *const *) b);
 }
 
-/* In sorted texts, a start that two have in common is also that of all between them. */
+/* If two texts in a sorted list share a prefix, so do all texts between them. So it is enough to
+ * compare each text with the one that is half the list further on. */
 char *
 hw_cli_find_common_start (GPtrArray *texts)
 {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* Text in the columns of a table. Widths are in the cells of a terminal. */
+/* Measures, pads and shortens the text in the columns of a table. Widths are counted in the
+ * character cells of a terminal. */
 #pragma once
 
 #include <glib.h>
@@ -10,11 +11,11 @@ guint hw_cli_measure (const char *text);
 /* Appends @text, cut to @limit and padded to @width. */
 void hw_cli_append_cell (GString *line, const char *text, guint width, guint limit);
 
-/* Returns: (transfer full): the longest run of whole words with which more than half of the
- * different @texts begin. It is empty if they do not differ. */
+/* Returns: (transfer full): the longest prefix of whole words that more than half of the distinct
+ * @texts share. It is empty if all texts are equal. */
 char *hw_cli_find_common_start (GPtrArray *texts);
-/* Returns: (transfer full): @text with an ellipsis in place of the @n_cells that follow its first
- * @n_kept. */
+/* Returns: (transfer full): @text, in which an ellipsis replaces the @n_cells cells after the first
+ * @n_kept cells. */
 char *hw_cli_elide (const char *text, guint n_kept, guint n_cells);
 
 G_END_DECLS

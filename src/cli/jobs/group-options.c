@@ -62,7 +62,7 @@ add_number (
   GVariantDict *dict, const char *key, const char *option, const char *text, GError **error)
 {
   const HwField *field = hw_fields_find (hw_group_option_fields, key);
-  /* To a worker of the library, a delay of 0 means that none is given. */
+  /* Refuse a delay of 0, because HeadwayWorker takes 0 to mean that no delay was given. */
   guint64 minimum = g_str_equal (key, "retry-ms") ? 1 : field->minimum;
   guint64 number;
 
@@ -82,7 +82,8 @@ check_words (const HwCliGroupOptions *self, const char *group, GError **error)
 {
   g_autoptr (GError) cause = NULL;
 
-  /* headwayd would only report this after a missing bus has been created. */
+  /* Check the name here, because headwayd would refuse it only after a missing bus has been created
+   * for the group. */
   if (!g_regex_match_simple ("\\A[A-Za-z0-9._~-]{1,64}\\z", group, 0, 0))
     return hw_cli_refuse (
       error,
@@ -188,8 +189,8 @@ hw_cli_peek_groups (HeadwayClient *client, const char *bus)
   return headway_client_list_groups_finish (client, result, NULL);
 }
 
-/* Returns: (transfer full) (nullable): the groups of @bus as a list for people, or NULL unless
- * @group is known to be new. */
+/* Returns: (transfer full) (nullable): the names of the groups of @bus, separated by commas. NULL
+ * if @group is among them, or if they cannot be listed. */
 static char *
 dup_other_groups (HeadwayClient *client, const char *bus, const char *group)
 {
@@ -216,7 +217,8 @@ hw_cli_group_count_dropped (GVariant *info)
   g_autofree char *when_full = hw_cli_dbus_dup_text (info, "when-full");
   guint64 first_id = hw_cli_dbus_get_number (info, "first-event-id");
 
-  /* A queue holds its unfinished events beyond `first-event-id`. */
+  /* A queue drops no jobs: it keeps the events of unfinished jobs even if their ids are below
+   * `first-event-id`. */
   if (g_str_equal (when_full, "refuse"))
     return 0;
   return first_id > 0 ? first_id - 1 : hw_cli_dbus_get_number (info, "last-event-id");
@@ -236,8 +238,9 @@ hw_cli_group_say_dropped (const char *bus, GVariant *info)
       bus, HW_CLI_NUMBER (n_gone));
 }
 
-/* A new group misses the events that the bus has dropped. A mistyped name creates one too, which
- * runs all finished jobs again. */
+/* If @group does not exist yet, warns of two surprises. A new group misses the events that the bus
+ * has dropped. And if the bus has other groups, the name may be mistyped, in which case the new
+ * group would run all finished jobs again. */
 static void
 explain_new_group (
   HeadwayClient *client, const char *bus, const char *group, GVariant *options, GVariant *info)

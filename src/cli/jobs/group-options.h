@@ -17,7 +17,8 @@ typedef struct
   char *attempts;
   char *retry_delay;
 
-  /* A worker has none of the following, so that its start cannot undo them. */
+  /* Only `headway group` has the following options. `headway work` lacks them, so that starting a
+   * worker cannot undo a change of these settings. */
   char *max_running;
   char *max_running_per_queue;
   char *rate;
@@ -25,13 +26,14 @@ typedef struct
   char *report_to;
 } HwCliGroupOptions;
 
-/* Returns: (transfer full): the entries @own, followed by those for @self. @has_limits: also those
- * that a worker does not have. */
+/* Returns: (transfer full): the entries @own, followed by the entries that fill @self. @has_limits:
+ * also add the options that only `headway group` has. */
 GOptionEntry *hw_cli_group_options_add_entries (HwCliGroupOptions *self,
                                                 const GOptionEntry *own,
                                                 gboolean has_limits);
-/* @group: is checked too. @patterns: (nullable). Returns: (transfer full) (nullable): the given
- * options of CreateGroup(); NULL with HW_CLI_ERROR_USAGE. */
+/* Checks the options and the name @group. @patterns: (nullable). Returns: (transfer full)
+ * (nullable): the options that were given, as the `a{sv}` for CreateGroup(), or NULL with
+ * HW_CLI_ERROR_USAGE. */
 GVariant *hw_cli_group_options_collect (const HwCliGroupOptions *self,
                                         const char *group,
                                         char **patterns,
@@ -40,20 +42,24 @@ GVariant *hw_cli_group_options_collect (const HwCliGroupOptions *self,
 /* Returns: (transfer floating): the bus options that `create --queue` stands for. */
 GVariant *hw_cli_create_queue_options (void);
 
-/* Creates @bus as a queue if it is missing. A lack of permission is left to the next call. */
+/* Creates @bus as a queue if it is missing. A lack of permission is not an error here, and is left
+ * for the caller's next request to report. */
 gboolean hw_cli_ensure_queue (HeadwayClient *client, const char *bus, GError **error);
-/* Creates a missing @bus unless @options select only some of its events, and says if @group is
- * going to be a further one. */
+/* Prepares @bus for the creation of @group. Creates a missing bus as a queue, unless @options have
+ * patterns or start from now. If the group is new, tells the user which events it misses and which
+ * groups exist already. */
 gboolean hw_cli_group_prepare_bus (
   HeadwayClient *client, const char *bus, const char *group, GVariant *options, GError **error);
 
 /* Returns: how many events the bus with the description @info has dropped; 0 for a queue. */
 guint64 hw_cli_group_count_dropped (GVariant *info);
-/* Reports on standard error that a new group misses these events, if there are any. */
+/* If the bus with the description @info has dropped events, reports on standard error that a new
+ * group misses them. */
 void hw_cli_group_say_dropped (const char *bus, GVariant *info);
 
-/* Lists the groups for a hint, which must not wait for a leader that is away. Returns: (transfer
- * full) (nullable): NULL after an error, or after a second. */
+/* Lists the groups of @bus in order to print a hint. This gives up after a second, because a hint
+ * must not wait for a cluster bus that has no leader. Returns: (transfer full) (nullable): NULL
+ * after an error or the timeout. */
 GVariant *hw_cli_peek_groups (HeadwayClient *client, const char *bus);
 
 G_END_DECLS

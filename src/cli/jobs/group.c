@@ -21,12 +21,13 @@
   "list [BUS] | create|set BUS GROUP [PATTERN...] | pause|resume BUS [GROUP] | "                   \
   "failed|retry|discard BUS GROUP [ID...] | delete BUS GROUP"
 
-/* The worker that `run` has started may not have connected yet. */
+/* Commands are reported as lacking a worker only after they have waited this long, because the
+ * worker that `headway run` has started may not have connected yet. */
 #define WORKER_START_MS 1000
 
 typedef struct
 {
-  HwCli *cli; /* borrowed, outlives self, as do the others */
+  HwCli *cli; /* borrowed, outlives self, as do the next four */
   HeadwayClient *client;
   const char *bus;
   const char *group;
@@ -125,7 +126,8 @@ get_obstacle (GVariant *group)
              ? NULL
              : _ (
                  "commands are waiting without a worker; to start them, run: headway run --resume");
-  /* That commands wait for their turn is the purpose of their queue. */
+  /* Do not report the limit for a queue of commands, whose purpose is to make them wait for their
+   * turn. */
   if (g_str_equal (blocked, "max-running") && g_str_equal (name, HW_RUN_GROUP))
     return NULL;
   for (gsize i = 0; i < G_N_ELEMENTS (causes); i++)
@@ -463,7 +465,8 @@ warn_if_missing (HeadwayClient *client, const char *bus)
       bus);
 }
 
-/* Only `group create` makes a group whose name may have been mistyped. */
+/* Creates or changes the group @name. Only `group create` passes @is_new, so that the other actions
+ * do not create a group from a mistyped name. */
 static int
 put_group (const Request *request, const char *name, GVariant *options, gboolean is_new)
 {
@@ -526,7 +529,8 @@ set_paused (const Request *request, gboolean is_paused)
   return status;
 }
 
-/* @status: that of a change which may have made jobs runnable. Returns: the exit status. */
+/* Starts the worker of a queue of commands after a change that may have made its jobs runnable.
+ * @status: the exit status of that change. Returns: the final exit status. */
 static int
 resume_commands (const Request *request, int status)
 {

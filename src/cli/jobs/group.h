@@ -5,8 +5,8 @@
 
 G_BEGIN_DECLS
 
-/* Consumer groups for the commands that show them. @groups is the `aa{sv}` of
- * headway_client_list_groups(). */
+/* Formats consumer groups and prints hints about them, for all subcommands that show groups. In
+ * these functions, @groups is the `aa{sv}` of headway_client_list_groups(). */
 
 /* Appends an array of the objects that `GET /bus/{bus}/groups/{group}` returns. */
 void hw_cli_groups_append_json (GVariant *groups, GString *json);
@@ -19,20 +19,20 @@ guint64 hw_cli_groups_sum (GVariant *groups, const char *name, const char *key);
 /* Returns: (transfer full) (nullable): one line that says why the jobs of the group @name, or of
  * any group if it is NULL, do not start. @groups: (nullable). */
 char *hw_cli_groups_dup_obstacles (GVariant *groups, const char *name);
-/* Returns: (transfer full) (nullable): a line that says so, if @job, (nullable), waits for the
- * first group of @bus. */
+/* Returns: (transfer full) (nullable): a hint to start a worker if @job, (nullable), is waiting
+ * because @bus has no group yet, and otherwise NULL. */
 char *hw_cli_groups_dup_missing (const char *bus, GVariant *job);
-/* Reports on standard error that @bus has @n_jobs dead letters, unless it is 0. */
+/* Reports on standard error that @bus has @n_jobs failed jobs, unless the number is 0. */
 void hw_cli_groups_say_failed (const char *bus, guint64 n_jobs);
-/* Reports on standard error why a retry may have left out jobs, if the group @name, or with NULL
- * any group, has --newest-only. */
+/* Explains on standard error that a retry skips jobs that newer ones have replaced, if the group
+ * @name has --newest-only. If @name is NULL, any group of @bus counts. */
 void hw_cli_groups_say_replaced (HeadwayClient *client, const char *bus, const char *name);
 /* Reports on standard error that @n_jobs unfinished jobs were deleted, unless it is 0. */
 void hw_cli_groups_say_deleted (guint64 n_jobs);
 
-/* Reports on standard error the state of each of @jobs, (nullable), that a retry leaves alone, or
- * else a cancellation. @jobs is the `aa{sv}` of headway_client_list_jobs(). @states: (nullable):
- * those that the request was limited to. */
+/* Reports on standard error each of @jobs, (nullable), that cannot be retried because of its state,
+ * or that cannot be cancelled if @is_retry is FALSE. @jobs is the `aa{sv}` of
+ * headway_client_list_jobs(). @states: (nullable): the states that the request was limited to. */
 void hw_cli_jobs_say_unchanged (GVariant *jobs, gboolean is_retry, const char *const *states);
 
 /* Returns: (transfer full): an age in its two largest units, such as `3m20s`. */

@@ -14,7 +14,8 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-/* Each group of a bus can have a job for the same id, so a page has far more jobs. */
+/* Each group of a bus can have a job for the same id. A page must have room for far more jobs than
+ * that, because fetch_page() drops the jobs of its last id. */
 #define GROUPS_MAX 256
 #define PAGE_JOBS  8192
 
@@ -22,8 +23,9 @@
 
 #define DEFAULT_ROWS    24
 #define DEFAULT_COLUMNS 80
-/* Two headings and the line between them, two lines for what the jobs share, three about the rest,
- * the failed and the finished jobs, and the prompts before and after. */
+/* The rows of the screen that are not available for jobs: two headings and the line between the two
+ * tables, two lines of values that all jobs share, three notes (on omitted, failed and finished
+ * jobs), and the shell's prompts before and after. */
 #define OTHER_ROWS 10
 #define ROWS_MIN   4
 
@@ -34,8 +36,8 @@ typedef struct
   char **buses;
   GHashTable *queues; /* borrowed likewise: bus (borrowed) → HwRunQueue (owned, nullable) */
   HwCliJobTable table;
-  guint64 last_id; /* that was printed */
-  guint n_ids;     /* how many different ones that were */
+  guint64 last_id; /* the last id that was printed */
+  guint n_ids;     /* how many different ids were printed */
   gboolean has_answer;
   int status;
 } List;
@@ -76,9 +78,9 @@ find_queue (List *self, const char *bus)
   return g_hash_table_lookup (self->queues, bus);
 }
 
-/* Appends up to @limit jobs to @jobs. @states: (nullable): in place of those of the query.
- * @after_id: NEWEST_FIRST begins at the other end. Returns: FALSE if headwayd is too old for that.
- */
+/* Appends up to @limit jobs to @jobs. @states: (nullable): replaces the states of the query.
+ * @after_id: the id after which to begin, or NEWEST_FIRST to list backwards from the newest job.
+ * Returns: FALSE if headwayd is too old to list backwards. */
 static gboolean
 fetch (List *self, const char *bus, char **states, guint64 after_id, guint limit, GPtrArray *jobs)
 {
@@ -127,7 +129,8 @@ fetch_page (List *self, const char *bus, char **states, guint64 *after_id, GPtrA
   fetch (self, bus, states, *after_id, PAGE_JOBS, jobs);
   if (jobs->len - first < PAGE_JOBS)
     return FALSE;
-  /* The limit may have divided the jobs of the last id, so the next page gets those. */
+  /* The limit may have cut off some jobs of the last id. So drop all jobs of that id, and let the
+   * next page begin with them. */
   for (last_id = get_id (jobs, jobs->len - 1); get_id (jobs, jobs->len - 1) == last_id;)
     g_ptr_array_remove_index (jobs, jobs->len - 1);
   *after_id = get_id (jobs, jobs->len - 1);
@@ -154,7 +157,9 @@ fetch_newest (List *self, const char *bus, char **states, guint n_wanted)
 {
   GPtrArray *jobs = create_jobs ();
 
-  /* The limit would keep the first groups of the oldest id, and not the last. */
+  /* Fetch extra jobs, so that the limit does not cut through the jobs of an id that is shown. It
+   * would keep the jobs of the first groups of that id, whereas the end of the list has those of
+   * the last groups. */
   if (fetch (self, bus, states, NEWEST_FIRST, n_wanted + GROUPS_MAX, jobs))
     g_ptr_array_sort (jobs, compare_ids);
   else
@@ -164,7 +169,8 @@ fetch_newest (List *self, const char *bus, char **states, guint n_wanted)
   return jobs;
 }
 
-/* What a screen has room for is chosen in this order, and the first two are equals. */
+/* The classes of jobs on a screen, in the order in which they are shown. If there is too little
+ * room, OTHERS are left out first. RUNNING and FAILED rank equally. */
 typedef enum
 {
   RUNNING,
@@ -243,7 +249,8 @@ dup_key (GVariant *job)
   return g_strjoin (" ", bus, group, HW_CLI_NUMBER (hw_cli_dbus_get_number (job, "id")), NULL);
 }
 
-/* Removes the jobs from @first on that are in @keys, or with @adds, adds their keys. */
+/* With @adds, adds the keys of the jobs from index @first on to the set @keys. Otherwise removes
+ * those of these jobs whose key is in the set. */
 static void
 sift (GPtrArray *jobs, guint first, GHashTable *keys, gboolean adds)
 {
@@ -258,8 +265,9 @@ sift (GPtrArray *jobs, guint first, GHashTable *keys, gboolean adds)
     }
 }
 
-/* Prints in parts, so that a long queue needs little memory. A job may start between the pass for
- * running jobs and the other, so the second has every selected state. */
+/* Prints all selected jobs page by page, so that a long queue needs little memory. A table without
+ * --all has the running jobs first, which takes two passes. A job may start between the passes, so
+ * the second pass asks for all selected states, and skips the jobs that the first has listed. */
 static void
 print_all (List *self)
 {
@@ -308,7 +316,8 @@ print_newest (List *self)
   print_jobs (self, jobs);
 }
 
-/* Removes a job from the longest of @parts from @first on. Returns: FALSE if these are empty. */
+/* Removes one job from the longest of the lists in @parts from index @first on. Returns: FALSE if
+ * all those lists are empty. */
 static gboolean
 shorten_longest (GPtrArray *parts, guint first, guint n_buses)
 {
@@ -319,7 +328,7 @@ shorten_longest (GPtrArray *parts, guint first, guint n_buses)
       longest = i;
   if (((GPtrArray *) parts->pdata[longest])->len == 0)
     return FALSE;
-  /* Of failed jobs the newest matter most, and of the others the next. */
+  /* Keep the newest of the failed jobs. In the other classes keep the oldest, which run next. */
   g_ptr_array_remove_index (parts->pdata[longest],
                             longest / n_buses == FAILED
                               ? 0
@@ -327,7 +336,8 @@ shorten_longest (GPtrArray *parts, guint first, guint n_buses)
   return TRUE;
 }
 
-/* Gives each bus an equal share of @n_rows. Returns: whether jobs are left out. */
+/* Prints as many jobs as fit into @n_rows, and gives each bus an equal share. Returns: whether jobs
+ * are left out. */
 static gboolean
 print_screen (List *self, guint n_rows)
 {
@@ -375,7 +385,8 @@ append_obstacles (List *self, const char *bus, GVariant *groups, GString *text)
     g_string_append_printf (text, "%s\n", obstacles);
 }
 
-/* @n_shown: the rows of a table that leaves jobs out, or else 0. */
+/* Prints the notes below the table. @n_shown: the number of rows if the table leaves jobs out, and
+ * otherwise 0. */
 static void
 print_notes (List *self, guint n_shown)
 {

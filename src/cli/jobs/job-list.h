@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* The output of `headway jobs`. */
+/* Fetches the jobs that `headway jobs` lists, chooses those that fit on the screen, and prints
+ * them. */
 #pragma once
 
 #include "cli/cli.h"
@@ -12,9 +13,10 @@ typedef struct
   const char *group;  /* nullable */
   GVariant *selector; /* of headway_client_list_jobs() */
   guint n_ids;
-  guint n_last;         /* 0: no limit */
-  gboolean is_narrowed; /* by more than the group, so its counters do not describe the list */
-  gboolean all;         /* the table need not fit on the screen */
+  guint n_last; /* 0: no limit */
+  /* More than the group is selected, so the counters of the groups do not describe the list. */
+  gboolean is_narrowed;
+  gboolean all; /* the table need not fit on the screen */
   gboolean json;
 } HwCliJobQuery;
 

@@ -16,13 +16,14 @@
 
 #define CELL_WIDTH_MIN    6
 #define COMMAND_WIDTH_MIN 37 /* with its ellipsis */
-/* A text keeps its common start if so much of the rest fits beside it. */
+/* A TEXT cell keeps the common prefix of its column if at least this many cells of the rest fit
+ * beside it. */
 #define DIFFERENCE_WIDTH 12
 
 typedef enum
 {
   FIXED,
-  NAME, /* its common start says little, so that is cut first */
+  NAME, /* the common prefix of names says little, so it is cut first */
   TEXT,
 } Kind;
 
@@ -31,7 +32,7 @@ typedef struct
   HwCliJobFact fact;
   const char *heading; /* marked for translation */
   Kind kind;
-  guint weight;    /* of two columns, the one with more width times this is narrowed */
+  guint weight;    /* the column with the largest width times weight is narrowed first */
   guint width_min; /* 0: CELL_WIDTH_MIN */
 } Spec;
 
@@ -39,7 +40,7 @@ typedef struct
 {
   const Spec *spec; /* static */
   GPtrArray *cells; /* owned: a text (owned) for each job */
-  char *common;     /* owned: the start that most of these have */
+  char *common;     /* owned: the prefix that most of the cells share */
   guint full_width;
   guint width;
 } Column;
@@ -52,7 +53,8 @@ static const Spec job_specs[] = {
   { HW_CLI_JOB_NOTE, N_ ("NOTE"), TEXT, 3 },
 };
 
-/* The weight of names that show their common start, or are wider than most need. */
+/* A NAME column has this higher weight, and so is narrowed sooner, while it still shows its common
+ * prefix or is wider than NAME_WIDTH. */
 #define AMPLE_WEIGHT 5
 #define NAME_WIDTH   32
 
@@ -115,6 +117,8 @@ is_uniform (const Column *self)
   return TRUE;
 }
 
+/* Returns a rank for fit(), which narrows the column with the highest one. 0 means that the column
+ * cannot be narrowed. */
 static guint
 get_pressure (const Column *self)
 {
@@ -155,14 +159,16 @@ fit (GPtrArray *columns, guint width)
   return width - MIN (total, width);
 }
 
-/* Appends the cell of @row, cut to @limit. It gives up the common start before what follows. */
+/* Appends the cell of @row, cut to @limit and padded to @width. The common prefix of the column is
+ * elided before the end of the text is cut. */
 static void
 append_shortened (GString *line, const Column *column, guint row, guint width, guint limit)
 {
   const char *text = column->cells->pdata[row];
   guint n_common = hw_cli_measure (column->common);
   gboolean is_name = column->spec->kind == NAME;
-  /* Names are all cut at the same place. A text keeps some of its start, to say what it is. */
+  /* All names are cut at the same place. A text keeps its first characters, which show what kind of
+   * text it is. */
   guint full_width = is_name ? column->full_width : hw_cli_measure (text);
   guint n_kept = is_name ? 0 : limit / 4;
   g_autofree char *elided = NULL;
@@ -211,7 +217,8 @@ append_cells (GString *line, GPtrArray *columns, guint n_columns, guint row)
 
 /* --- A terminal ------------------------------------------------------------------------------ */
 
-/* A remark follows its command like a comment of the shell, in the room that the command leaves. */
+/* Appends the table for the commands of `headway run`. A remark follows its command like a shell
+ * comment, in the room that the command leaves. */
 static void
 append_commands (const HwCliJobTable *self, GString *out, GPtrArray *jobs)
 {
@@ -240,8 +247,9 @@ append_commands (const HwCliJobTable *self, GString *out, GPtrArray *jobs)
     }
 }
 
-/* Removes the columns that tell nothing apart. Appends their values to @shared, and that of the
- * note, which may be long, to @note. One job keeps the columns that say what it is. */
+/* Removes the columns that have the same value in every row. Appends those values to @shared,
+ * except for the note, which may be long and goes to @note. A table with a single job keeps its
+ * topic, data and note, because they show what the job is. */
 static void
 remove_uniform (GPtrArray *columns, GString *shared, GString *note)
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* The tables of `headway jobs`. A pipe gets every column in full. A terminal has little room, which
- * goes to what tells the jobs apart. */
+/* Lays out the tables of `headway jobs`. A pipe gets every column in full. On a terminal, room is
+ * short, so it goes to the columns and the parts of cells in which the jobs differ. */
 #pragma once
 
 #include "cli/jobs/job-view.h"
@@ -13,12 +13,13 @@ typedef struct
   guint width; /* of the terminal; 0 for a pipe */
   gboolean has_bus;
   gboolean has_commands;             /* decides the heading of an empty table */
-  gboolean has_heading;              /* already */
-  guint widths[HW_CLI_JOB_NOTE + 1]; /* in a pipe; they only grow */
+  gboolean has_heading;              /* a heading has been printed */
+  guint widths[HW_CLI_JOB_NOTE + 1]; /* of the columns in a pipe; they only grow */
 } HwCliJobTable;
 
-/* Appends a line for each of @jobs. In a pipe, the first part has a heading. On a terminal, each
- * part has its own columns, and commands have a table of their own. */
+/* Appends a line for each of @jobs, which are the next part of the table. In a pipe, only the first
+ * part has a heading. On a terminal, each part chooses its own columns, and the commands of
+ * `headway run` are in a separate table. */
 void hw_cli_job_table_append (HwCliJobTable *self, GString *out, GPtrArray *jobs);
 
 G_END_DECLS

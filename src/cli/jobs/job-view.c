@@ -71,7 +71,8 @@ dup_of_event (GVariant *job, const char *name)
            : g_strdup ("");
 }
 
-/* @json: (transfer full). Returns: (transfer full): a string without its quotes, or else @json. */
+/* @json: (transfer full). Returns: (transfer full): the value of @json if that is a JSON string,
+ * and otherwise @json itself. */
 static char *
 unquote (char *json)
 {
@@ -116,7 +117,8 @@ dup_running_time (GVariant *job)
                                                                      : 0);
 }
 
-/* Returns: (transfer full): the same, or the duration of a finished command. */
+/* Returns: (transfer full): the duration of a finished command, or else how long the job has been
+ * running, or "". */
 static char *
 dup_run_time (GVariant *job)
 {
@@ -163,7 +165,8 @@ hw_cli_job_append_details (GString *out, GVariant *job)
 {
   guint64 attempts = hw_cli_dbus_get_number (job, "attempts");
   g_autofree char *state = hw_cli_dbus_dup_text (job, "state");
-  /* The worker of `headway run` brings such a job back itself. */
+  /* The worker of `headway run` wakes a postponed command itself, so its `retry-at` would mislead
+   * and is not shown. */
   gboolean is_held = g_variant_lookup (job, "postponed", "b", NULL) &&
                      hw_cli_dbus_has_text (job, "group", HW_RUN_GROUP);
   gboolean is_expired;
@@ -224,8 +227,9 @@ remove_matches (char *text, const char *pattern)
   return g_strjoinv ("", parts);
 }
 
-/* The error is in the last line of a reason, behind the exit status that `work` puts first. Node.js
- * names it above the stack trace instead. */
+/* Returns: (transfer full): the one line of the job's reason that best describes the error. That is
+ * usually the last line, without the exit status that `headway work` puts in front of the reason.
+ * Node.js prints the error above its stack trace instead. */
 static char *
 dup_error (GVariant *job)
 {
@@ -248,8 +252,8 @@ dup_error (GVariant *job)
   return colon != NULL ? g_strdup (colon + 2) : g_strdup_printf (_ ("status %s"), reason + n_words);
 }
 
-/* Returns: (transfer full) (nullable): what holds back a command that has not started. Its worker
- * may not have seen it yet, so this comes from its event. */
+/* Returns: (transfer full) (nullable): what a command of `headway run` waits for before it starts.
+ * Until the worker has seen and postponed the job, this comes from the `_meta` of its event. */
 static char *
 dup_hold (GVariant *job)
 {
@@ -285,7 +289,8 @@ dup_note (GVariant *job, char *running_time)
 
   if (note != NULL)
     return g_steal_pointer (&note);
-  /* A queue of commands has only one worker, and its progress is empty except in a pause. */
+  /* For a command of `headway run`, only the progress is of interest, because its queue has just
+   * one worker. That progress is an empty string except in the pause between two attempts. */
   for (gsize i = 0;
        note == NULL && i < (g_str_equal (group, HW_RUN_GROUP) ? 1 : G_N_ELEMENTS (keys)); i++)
     if (g_variant_lookup (job, keys[i], "&s", &text) &&

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* How jobs are printed. A job is an `a{sv}` of headway_client_list_jobs(). */
+/* Formats a job as JSON, as a list of details, or as the cells of a table. A job is an `a{sv}` of
+ * headway_client_list_jobs(). */
 #pragma once
 
 #include "cli/cli.h"
@@ -8,7 +9,7 @@ G_BEGIN_DECLS
 
 /* Appends the object of `GET /bus/{bus}/jobs` as one line. */
 void hw_cli_job_append_json (GString *out, GVariant *job);
-/* Appends a line for each fact. */
+/* Appends a labelled line for each property that @job has. */
 void hw_cli_job_append_details (GString *out, GVariant *job);
 
 typedef enum
@@ -25,7 +26,7 @@ typedef enum
   /* These are for the commands of `headway run`. */
   HW_CLI_JOB_OUTCOME, /* the state, with the exit status of a failure */
   HW_CLI_JOB_RUN_TIME,
-  HW_CLI_JOB_REMARK, /* the part of the note that these two do not tell */
+  HW_CLI_JOB_REMARK, /* the note, unless the outcome and the run time say it all */
 } HwCliJobFact;
 
 /* Returns: (transfer full): one line without control characters, for a table. */
@@ -33,7 +34,8 @@ char *hw_cli_job_dup_fact (GVariant *job, HwCliJobFact fact);
 /* Returns: when @job was published, in microseconds since 1970, or 0. */
 gint64 hw_cli_job_get_time (GVariant *job);
 
-/* Appends the jobs of the `aa{sv}` @list to @jobs, which frees them. */
+/* Appends the jobs of the `aa{sv}` @list to @jobs, which must have g_variant_unref() as its free
+ * function. */
 void hw_cli_jobs_add (GPtrArray *jobs, GVariant *list);
 
 G_END_DECLS

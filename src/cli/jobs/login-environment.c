@@ -12,7 +12,7 @@
 #define SYSTEMD         "org.freedesktop.systemd1"
 #define MANAGER_PATH    "/org/freedesktop/systemd1"
 #define CALL_TIMEOUT_MS 5000
-/* Asking blocks the worker, so a manager that hangs is left alone for this long. */
+/* A request blocks the worker, so after a timeout the manager is not asked again for this long. */
 #define PAUSE_US (30 * G_TIME_SPAN_SECOND)
 
 static const char *const names[] = { "DISPLAY", "WAYLAND_DISPLAY", "XAUTHORITY", "SSH_AUTH_SOCK" };
@@ -84,8 +84,11 @@ has_wrapper (GVariant *service)
   return started.st_dev != own.st_dev || started.st_ino != own.st_ino;
 }
 
-/* Only a comparison shows what a wrapper has changed. It would be wrong for other units, because
- * the desktop may export a variable just after they have started. */
+/* Decides which variables follow the manager: those that neither the unit nor a wrapper has set.
+ *
+ * The only way to see what a wrapper has set is to compare our environment with the manager's. That
+ * comparison is not made without a wrapper, because the desktop may have exported a variable just
+ * after the unit started, which would also show as a difference. */
 static void
 read_unit (HwCliLoginEnvironment *self, GVariant *service)
 {
@@ -103,7 +106,8 @@ read_unit (HwCliLoginEnvironment *self, GVariant *service)
     }
 }
 
-/* UnsetEnvironment= takes names, and assignments that remove only that value. */
+/* UnsetEnvironment= takes names, and also assignments, which remove a variable only if it has that
+ * value. */
 static gboolean
 is_unset_by_unit (HwCliLoginEnvironment *self, const char *name, const char *value)
 {
@@ -115,7 +119,8 @@ is_unset_by_unit (HwCliLoginEnvironment *self, const char *name, const char *val
 
 /* --- The manager ----------------------------------------------------------------------------- */
 
-/* The worker's own connection may lead to another message bus, or use HTTP. */
+/* Connects to the user's message bus, where the manager is. The worker's own connection does not
+ * serve, because it may lead to another message bus, or use HTTP. */
 static gboolean
 ensure_connection (HwCliLoginEnvironment *self, GError **error)
 {
@@ -134,7 +139,7 @@ ensure_connection (HwCliLoginEnvironment *self, GError **error)
   stream = g_dbus_address_get_stream_sync (address, NULL, NULL, error);
   if (stream == NULL)
     return FALSE;
-  /* GDBus has no time limit for the authentication. */
+  /* Set a timeout on the socket, because GDBus has no time limit for the authentication. */
   socket = g_socket_connection_get_socket (G_SOCKET_CONNECTION (stream));
   g_socket_set_timeout (socket, CALL_TIMEOUT_MS / 1000);
   self->connection = g_dbus_connection_new_sync (stream, NULL, flags, NULL, NULL, error);
@@ -160,7 +165,8 @@ call_properties (HwCliLoginEnvironment *self,
   return reply != NULL ? g_variant_get_child_value (reply, 0) : NULL;
 }
 
-/* The manager sends no signal when its environment changes. */
+/* Fetches the environment of the manager, and reads the unit the first time. This must be repeated
+ * for each job, because the manager sends no signal when its environment changes. */
 static gboolean
 refresh (HwCliLoginEnvironment *self, GError **error)
 {
@@ -179,7 +185,8 @@ refresh (HwCliLoginEnvironment *self, GError **error)
   self->current = g_variant_dup_strv (environment, NULL);
   if (self->unset != NULL)
     return TRUE;
-  /* The empty name means all interfaces, so the call also works in a scope. */
+  /* An empty interface name means all interfaces, so the call also works if the unit is a scope
+   * instead of a service. */
   service = call_properties (self, MANAGER_PATH "/unit/self", "GetAll", g_variant_new ("(s)", ""),
                              "(a{sv})", error);
   if (service != NULL)
@@ -195,7 +202,7 @@ hw_cli_login_environment_new (void)
   if (g_getenv ("MANAGERPID") == NULL)
     return NULL;
   self = g_new0 (HwCliLoginEnvironment, 1);
-  /* The first job tries again, and reports a failure. */
+  /* Ignore an error here. The first job tries again, and reports it. */
   refresh (self, NULL);
   return self;
 }

@@ -14,8 +14,8 @@ G_BEGIN_DECLS
  */
 typedef struct _HwCliLoginEnvironment HwCliLoginEnvironment;
 
-/* Call this early, while the manager still has the environment that it has started the unit with.
- * Returns: (transfer full) (nullable): NULL if no user manager has started this process. */
+/* Call this early, while the manager still has the environment with which it started the unit.
+ * Returns: (transfer full) (nullable): NULL if this process was not started by a user manager. */
 HwCliLoginEnvironment *hw_cli_login_environment_new (void);
 void hw_cli_login_environment_free (HwCliLoginEnvironment *self);
 

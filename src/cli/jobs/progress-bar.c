@@ -25,7 +25,7 @@ hw_cli_bar_draw (HwCliBar *self, guint64 n_finished, guint64 n_total, const char
     g_strnfill ((guint) n_cells * MIN (n_finished, n_total) / MAX (n_total, 1), '#');
   g_autofree char *line = g_strdup_printf ("[%-*s] %s", n_cells, cells, text);
 
-  /* A line that wraps cannot be drawn over. */
+  /* Truncate the line, because a carriage return cannot go back over a line that has wrapped. */
   if (g_utf8_strlen (line, -1) >= width)
     *g_utf8_offset_to_pointer (line, width - 1) = '\0';
   g_printerr ("\r%s\033[K", line);

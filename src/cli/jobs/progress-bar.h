@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* A progress bar in the last line of standard error. All zeros is a bar that is not shown. */
+/* Draws a progress bar in the last line of standard error. A zeroed HwCliBar is not shown yet. */
 #pragma once
 
 #include <glib.h>
@@ -11,7 +11,7 @@ typedef struct
   gboolean is_shown;
 } HwCliBar;
 
-/* Whether standard error is a terminal that can show one. */
+/* Whether standard error is a terminal that can show a progress bar. */
 gboolean hw_cli_bar_is_wanted (void);
 void hw_cli_bar_draw (HwCliBar *self, guint64 n_finished, guint64 n_total, const char *text);
 /* Call this before printing anything else. */

@@ -10,7 +10,8 @@ hw_cli_reconnect_enable (HeadwayClient *client, const char *address_file)
 {
   g_autoptr (GDBusConnection) connection = NULL;
 
-  /* Unlike headway_client_open_connection(), this also gives one that has just closed. */
+  /* Read the property, because unlike headway_client_open_connection() it also returns a connection
+   * that has just closed. */
   g_object_get (client, "connection", &connection, NULL);
   if (connection != NULL)
     g_object_set_data (G_OBJECT (connection), HW_RECONNECT_KEY,

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* `headway scheduled`: lists and cancels waiting events, or those refused when due. */
+/* `headway scheduled`: lists and cancels scheduled events, or the events that were refused when
+ * they became due. */
 #include "config.h"
 
 #include "base/json-slice.h"
@@ -17,7 +18,7 @@ typedef struct
   gboolean json;
 } Options;
 
-/* An event of a list. */
+/* One event in the list that is printed. */
 typedef struct
 {
   HeadwayEvent *event; /* owned */
@@ -203,7 +204,8 @@ cancel (HwCli *cli, const char *bus, const Options *options)
   return HW_CLI_EXIT_FAILED;
 }
 
-/* An empty key, as of a variable that is not set, must not cancel everything. */
+/* An empty key is refused, so that --cancel="$key" with an unset variable does not cancel
+ * everything. */
 static gboolean
 check_options (HwCli *cli, gpointer user_data, GError **error)
 {

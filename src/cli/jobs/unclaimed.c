@@ -26,8 +26,8 @@ struct _HwCliUnclaimed
   GHashTable *kinds;  /* owned: the set of the strings "TYPE TOPIC" */
   GArray *samples;    /* owned, of Sample: in the order of their ids */
   gint64 deadline_us; /* 0: none */
-  guint64 last_id;    /* of the events that were noted */
-  gboolean has_group; /* and then no further event is noted */
+  guint64 last_id;    /* the last event that was noted */
+  gboolean has_group; /* the bus has a group, so later events are not noted */
 };
 
 HwCliUnclaimed *
@@ -84,8 +84,9 @@ has_time (const HwCliUnclaimed *self)
   return self->deadline_us == 0 || g_get_monotonic_time () < self->deadline_us;
 }
 
-/* Events that came between the last look and the first group are in no list of jobs unless that
- * group takes them. A caller that may not read the bus does without. */
+/* Notes the remaining events by reading the bus. An event that arrived between the last update and
+ * the creation of the first group appears in no list of jobs unless that group takes it. If the
+ * caller may not read the bus, such events go unnoticed. */
 static void
 note_log (HwCliUnclaimed *self)
 {
@@ -133,8 +134,9 @@ hw_cli_unclaimed_update (HwCliUnclaimed *self)
   return !self->has_group;
 }
 
-/* Once an event has left the bus, its state is `unknown` whether or not it was a job, so only the
- * filters can tell. @groups: (nullable): those that the caller may see. */
+/* Whether the event of @sample has become a job, according to the list @jobs. Once an event has
+ * left the bus, its state is `unknown` whether or not it was a job, so the filters of the groups
+ * decide then. @groups: (nullable): the groups that the caller may see. */
 static gboolean
 is_taken (const Sample *sample, GVariant *jobs, GVariant *groups)
 {
@@ -152,7 +154,8 @@ is_taken (const Sample *sample, GVariant *jobs, GVariant *groups)
   return FALSE;
 }
 
-/* Adds the topics of those of the next samples that are no job to the set @topics. */
+/* Checks up to STEP_IDS samples from index @first on, and adds the topics of those that have not
+ * become jobs to the set @topics. */
 static gboolean
 find_strays (HwCliUnclaimed *self, guint first, GVariant *groups, GTree *topics, GError **error)
 {

@@ -8,8 +8,9 @@ G_BEGIN_DECLS
 /**
  * HwCliUnclaimed:
  *
- * The events that wait for the first group of a bus. That group may take only some of them, and the
- * others are then no jobs any more. One event stands for each topic and type.
+ * Tracks the events that wait for the first group of a bus, so that `headway wait` can report those
+ * that never run. That group may take only some of the events, and the rest then cease to be jobs.
+ * One event is kept as a sample for each combination of topic and type.
  */
 typedef struct _HwCliUnclaimed HwCliUnclaimed;
 
@@ -17,10 +18,11 @@ typedef struct _HwCliUnclaimed HwCliUnclaimed;
 HwCliUnclaimed *hw_cli_unclaimed_new (HeadwayClient *client, const char *bus, gint64 deadline_us);
 void hw_cli_unclaimed_free (HwCliUnclaimed *self);
 
-/* Notes the events that have come since the last call. Returns: FALSE once there is a group. */
+/* Samples the events that have arrived since the last call. Returns: FALSE once the bus has a
+ * group. */
 gboolean hw_cli_unclaimed_update (HwCliUnclaimed *self);
-/* Names the topics of the noted events that no group has a job for. Returns: whether it has said
- * anything. */
+/* Prints the topics of the sampled events that have not become a job of any group. Returns: whether
+ * it has printed anything. */
 gboolean hw_cli_unclaimed_report (HwCliUnclaimed *self);
 
 G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwCliUnclaimed, hw_cli_unclaimed_free)

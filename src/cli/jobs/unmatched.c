@@ -17,7 +17,8 @@ hw_cli_list_queue_groups (HwCli *cli, const char *bus)
   g_autofree char *storage = info != NULL ? hw_cli_dbus_dup_text (info, "storage") : NULL;
   g_autoptr (GVariant) groups = NULL;
 
-  /* A cluster without a leader accepts events, but would keep this request waiting. */
+  /* Do not list the groups of a cluster bus without a leader. It accepts events, but would keep
+   * this request waiting. */
   if (g_strcmp0 (when_full, "refuse") == 0 &&
       (g_strcmp0 (storage, "cluster") != 0 || g_variant_lookup (info, "leader", "&s", NULL)))
     groups = hw_cli_peek_groups (hw_cli_get_client (cli), bus);

@@ -14,10 +14,10 @@
 #define LINE_BYTES_MAX 1000000 /* systemd reads lines of less than 1 MiB */
 #define SLOW_MS        1000
 
-/* With KillMode=mixed only the worker gets SIGTERM, so its jobs can finish. After= makes it stop
- * before headwayd, which has to hear their outcome. Even status 2 causes a restart, because the
- * command may be on a file system that is mounted later. Without OOMPolicy=, systemd would stop the
- * worker when the kernel kills one job for lack of memory. */
+/* With KillMode=mixed only the worker gets SIGTERM, so its jobs can finish. After= makes the worker
+ * stop before headwayd, which has to receive their outcomes. Even exit status 2, a usage error,
+ * causes a restart, because the command may be on a file system that is mounted later. Without
+ * OOMPolicy=, systemd would stop the worker when the kernel kills one job for lack of memory. */
 #define TEMPLATE                                                                                   \
   "[Unit]\n"                                                                                       \
   "Description=Headway worker for group %s of bus %s\n"                                            \
@@ -43,7 +43,8 @@
 
 /* --- The text -------------------------------------------------------------------------------- */
 
-/* No bus or group has a colon in its name, so two workers never share a unit. */
+/* A colon separates the bus from the group. Neither name can contain one, so different groups never
+ * get the same unit name. */
 char *
 hw_cli_unit_dup_name (const char *bus, const char *group, GError **error)
 {
@@ -60,7 +61,7 @@ hw_cli_unit_dup_name (const char *bus, const char *group, GError **error)
   return NULL;
 }
 
-/* systemd takes the noncharacters of Unicode for invalid UTF-8. */
+/* Whether systemd accepts @text as UTF-8. Unlike GLib, it refuses the noncharacters of Unicode. */
 static gboolean
 is_valid_text (const char *text)
 {
@@ -76,7 +77,8 @@ is_valid_text (const char *text)
   return TRUE;
 }
 
-/* Quotes as systemd.syntax(7) says. @doubled: characters that begin a specifier or a variable. */
+/* Appends @word, quoted as systemd.syntax(7) requires. @doubled: the characters that would begin a
+ * specifier or a variable, and are escaped by doubling them. */
 static void
 append_word (GString *line, const char *word, const char *doubled)
 {
@@ -97,7 +99,8 @@ append_word (GString *line, const char *word, const char *doubled)
   g_string_append (line, is_plain ? "" : "\"");
 }
 
-/* GLib prefers $PWD, which may be relative or have "..". Returns: (transfer full). */
+/* Returns: (transfer full): the current directory as a normalized path. g_get_current_dir() prefers
+ * $PWD, which may be relative or contain "..", and getcwd() is used in that case. */
 static char *
 dup_current_directory (void)
 {
@@ -109,7 +112,8 @@ dup_current_directory (void)
                                                                                      : real);
 }
 
-/* WorkingDirectory= has no quoting. Returns: (transfer full) (nullable). */
+/* Returns: (transfer full) (nullable): the value for WorkingDirectory=. That setting has no
+ * quoting, so some paths have to be refused. */
 static char *
 dup_directory (GError **error)
 {
@@ -123,13 +127,15 @@ dup_directory (GError **error)
       return NULL;
     }
   g_string_replace (path, "%", "%%", 0);
-  /* At the end of a line, a blank would be dropped and a backslash would continue it. */
+  /* Protect the last character with a slash. At the end of a line, systemd would drop a space, and
+   * take a backslash for a continuation. */
   if (g_ascii_isspace (path->str[path->len - 1]) || path->str[path->len - 1] == '\\')
     g_string_append_c (path, '/');
   return g_strdup (path->str);
 }
 
-/* @value: (nullable). systemd would ignore one that is not text, whatever its quoting. */
+/* Appends an assignment for Environment=, unless @value is NULL. Fails if the value is not valid
+ * UTF-8, because systemd would ignore it however it is quoted. */
 static gboolean
 append_variable (GString *line, const char *name, const char *value, GError **error)
 {
@@ -144,8 +150,9 @@ append_variable (GString *line, const char *name, const char *value, GError **er
   return TRUE;
 }
 
-/* systemd refuses these characters and invalid UTF-8 in the name of an executable, but not in an
- * argument. */
+/* Appends the executable for ExecStart=. systemd refuses control characters, quotes, backslashes,
+ * "$" and invalid UTF-8 in the name of an executable, but not in an argument. So such a path is
+ * passed to a shell, which executes it. */
 static void
 append_program (GString *line, const char *path)
 {
@@ -182,7 +189,8 @@ hw_cli_unit_dup_text (
 
 /* --- The service manager --------------------------------------------------------------------- */
 
-/* The pipe is closed when @process exits. */
+/* Whether @process is still running after SLOW_MS. This waits for the hangup of its standard error,
+ * which is closed when it exits. */
 static gboolean
 is_slow (GSubprocess *process)
 {
@@ -269,7 +277,9 @@ hw_cli_unit_install (const char *name, const char *text, const char *notice, GEr
   return FALSE;
 }
 
-/* @verb fails for a unit that systemd could not load, which matters only if @query still holds. */
+/* Runs `systemctl @verb` to stop or disable a unit. That fails for a unit that systemd could not
+ * load, so a failure counts only if `systemctl @query` says that the unit is still active or
+ * enabled. */
 static gboolean
 leave_state (
   const char *verb, const char *query, const char *name, const char *notice, GError **error)

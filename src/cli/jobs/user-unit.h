@@ -1,25 +1,26 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* The systemd user unit that runs a worker permanently. */
+/* Writes, installs and removes the systemd user unit that runs `headway work` permanently. */
 #pragma once
 
 #include "cli/cli.h"
 
 G_BEGIN_DECLS
 
-/* These fail with HW_CLI_ERROR. */
+/* The errors of these functions are in the domain HW_CLI_ERROR. */
 
 /* Returns: (transfer full) (nullable). */
 char *hw_cli_unit_dup_name (const char *bus, const char *group, GError **error);
-/* @arguments: of `headway`. The unit runs them with the current directory and $PATH, and with
- * @address, (nullable), as $HEADWAY_ADDRESS. Returns: (transfer full) (nullable). */
+/* Returns: (transfer full) (nullable): the text of the unit file. The unit runs `headway` with
+ * @arguments, in the current directory, with the current $PATH, and with @address, (nullable), as
+ * $HEADWAY_ADDRESS. */
 char *hw_cli_unit_dup_text (
   const char *bus, const char *group, char **arguments, const char *address, GError **error);
 
-/* Whether the user has a service manager. */
+/* Fails if the user has no service manager. The check is a `systemctl --user daemon-reload`. */
 gboolean hw_cli_unit_check_manager (GError **error);
 gboolean hw_cli_unit_is_manager_stopping (void);
-/* Writes, enables and starts the unit. One that is running is restarted. Both functions print
- * @notice if the unit takes long to stop. */
+/* hw_cli_unit_install() writes, enables and starts the unit, or restarts it if it is running. Both
+ * functions print @notice if the unit takes long to stop. */
 gboolean hw_cli_unit_install (const char *name,
                               const char *text,
                               const char *notice,

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* `headway wait`, and the second half of `pub --wait`. */
+/* `headway wait`, and the waiting that `headway pub --wait` does after it has published. */
 #include "config.h"
 
 #include "cli/jobs/wait.h"
@@ -19,9 +19,11 @@
 #include <glib/gi18n.h>
 #include <unistd.h>
 
-/* Results are printed after each step, and only those of one step are in memory. */
+/* Ids are awaited in steps of this many. The results are printed after each step, so only those of
+ * one step are in memory. */
 #define IDS_PER_STEP 256
-/* The bar counts the jobs of later ids as waiting. */
+/* The progress bar fetches the states of at most this many ids, and counts all later jobs as
+ * waiting. */
 #define IDS_PER_BAR 1024
 #define REDRAW_MS   500
 
@@ -29,7 +31,7 @@ typedef struct
 {
   guint64 n_done;
   guint64 n_failed;
-  guint64 n_cancelled; /* or lost */
+  guint64 n_cancelled; /* includes lost jobs */
   guint64 n_running;
   guint64 n_retrying;
   guint64 n_waiting;
@@ -42,17 +44,20 @@ typedef struct
   const char *group;  /* nullable */
   gint64 deadline_us; /* 0: none */
   gboolean prints_results;
-  GString *obstacles; /* borrowed, outlives self: those that the user has been told */
+  /* Borrowed, outlives self: the messages that say_once() has printed. */
+  GString *obstacles;
 
-  GVariant *groups; /* borrowed, nullable: their counters at the start of a wait without ids */
+  /* Borrowed, nullable: when waiting without ids, the groups with their counters at the start. */
+  GVariant *groups;
   gsize n_ids;
-  gsize n_passed; /* ids of earlier steps */
-  Counts passed;  /* their jobs */
+  gsize n_passed; /* how many ids the earlier steps had */
+  Counts passed;  /* the outcomes of the jobs of those ids */
   HwCliBar bar;
   HwCliUnclaimed *unclaimed; /* borrowed, nullable: NULL once the bus has a group */
-  HwRunQueue *commands;      /* borrowed, nullable: the bus, if `headway run` has made it */
+  HwRunQueue *commands;      /* borrowed, nullable: set if the bus is a queue of `headway run` */
   gboolean has_given_up;
-  gboolean has_reservation; /* the user has been told of something that only --strict counts */
+  /* The user has been told of a problem that affects the exit status only with --strict. */
+  gboolean has_reservation;
   int status;
 } Wait;
 
@@ -71,7 +76,7 @@ create_selector (const Wait *self, const guint64 *ids, gsize n_ids, const char *
   return g_variant_ref_sink (g_variant_dict_end (&selector));
 }
 
-/* @states: (nullable): with commas. Returns: (transfer full) (nullable). */
+/* Lists jobs. @states: (nullable): separated by commas. Returns: (transfer full) (nullable). */
 static GVariant *
 list (const Wait *self, const guint64 *ids, gsize n_ids, const char *states, GError **error)
 {
@@ -128,7 +133,7 @@ draw_bar (Wait *self, Counts counts)
                    n_finished + counts.n_running + counts.n_retrying + counts.n_waiting, text->str);
 }
 
-/* How much a counter has grown since the start. */
+/* Returns how much the counter @key in @groups has grown since the waiting began. */
 static guint64
 count_new (const Wait *self, GVariant *groups, const char *key)
 {
@@ -148,7 +153,8 @@ say_once (Wait *self, const char *text)
   g_string_append (self->obstacles, text);
 }
 
-/* Says why jobs do not finish. A limit comes and goes, so each cause is named only once. */
+/* Tells the user why jobs do not finish. A limit may block the jobs again and again, so each cause
+ * is named only once. */
 static void
 explain (Wait *self, GVariant *groups)
 {
@@ -171,8 +177,8 @@ explain (Wait *self, GVariant *groups)
     say_once (self, retrying);
 }
 
-/* Says so if the first of @jobs, (nullable), waits for the first group. Returns: its id, or else 0.
- */
+/* If the first of @jobs, (nullable), is waiting because the bus has no group yet, tells the user
+ * and returns its id. Otherwise returns 0. */
 static guint64
 find_unclaimed (Wait *self, GVariant *jobs)
 {
@@ -187,7 +193,8 @@ find_unclaimed (Wait *self, GVariant *jobs)
   return hw_cli_dbus_get_number (job, "id");
 }
 
-/* While headwayd is away, the bar stays as it is. @ids: (nullable): those that have not passed. */
+/* Updates the progress bar, or leaves it as it is while headwayd is unreachable. @ids: (nullable):
+ * the ids from the current step on. */
 static void
 show_progress (Wait *self, const guint64 *ids)
 {
@@ -218,7 +225,8 @@ show_progress (Wait *self, const guint64 *ids)
 
 /* --- Waiting --------------------------------------------------------------------------------- */
 
-/* @ids: (nullable). Returns: (transfer full) (nullable): the jobs; NULL after a message. */
+/* Waits until the jobs of @ids are finished, or all selected jobs if @ids is NULL. Returns:
+ * (transfer full) (nullable): the jobs, or NULL after printing an error. */
 static GVariant *
 await (Wait *self, const guint64 *ids, gsize n_ids)
 {
@@ -301,7 +309,8 @@ report (Wait *self, GVariant *job)
     self->status = HW_CLI_EXIT_FAILED;
 }
 
-/* Reports in the order of @ids. An event has a job in each group that takes it. */
+/* Reports the outcomes in @list in the order of @ids. An id can have several jobs, one in each
+ * group that takes its event. */
 static void
 report_all (Wait *self, const guint64 *ids, gsize n_ids, GVariant *list)
 {
@@ -359,8 +368,8 @@ hw_cli_print_results (
 
 /* --- Whole groups ---------------------------------------------------------------------------- */
 
-/* Returns: (transfer full) (nullable): the first of @items whose @key is @name, or with NULL is not
- * empty. */
+/* Returns: (transfer full) (nullable): the first of @items whose @key has the value @name. If @name
+ * is NULL, any value that is not empty matches. */
 static GVariant *
 find_named (GVariant *items, const char *key, const char *name)
 {
@@ -375,7 +384,8 @@ find_named (GVariant *items, const char *key, const char *name)
   return NULL;
 }
 
-/* Returns: (transfer full) (nullable): NULL if the caller may not read it. */
+/* Returns: (transfer full) (nullable): the description of the bus, or NULL if the caller may not
+ * read it. */
 static GVariant *
 describe_bus (const Wait *self)
 {
@@ -402,7 +412,7 @@ count_all (GVariant *group)
   return n_jobs;
 }
 
-/* Says so if none of @groups has ever had a job. Returns: whether it did. */
+/* Warns if none of @groups has ever had a job. Returns: whether it has warned. */
 static gboolean
 report_unmatched (const Wait *self, GVariant *groups)
 {
@@ -421,8 +431,10 @@ report_unmatched (const Wait *self, GVariant *groups)
   return TRUE;
 }
 
-/* Whether the counters of a group have a gap. `lost-unknown` stays set, so a further loss shows
- * only in a smaller total. The total alone proves nothing, because `waiting` can be an estimate. */
+/* Whether a group may have lost jobs without counting them, between its descriptions @before and
+ * @now. The flag `lost-unknown` shows the first such loss, but then stays set, so a further loss
+ * shows only as a smaller total. A smaller total without the flag proves nothing, because `waiting`
+ * can be an estimate. */
 static gboolean
 has_gap (GVariant *before, GVariant *now)
 {
@@ -434,8 +446,9 @@ has_gap (GVariant *before, GVariant *now)
          hw_cli_dbus_get_number (now, "done") < hw_cli_dbus_get_number (before, "done");
 }
 
-/* Jobs that were cancelled or lost are in no list, but in the counters. @start: (nullable): the bus
- * at the start. @was_unclaimed: whether its events were waiting for the first group. */
+/* Reports the jobs that were cancelled or lost during the wait. They are in no list of jobs, so
+ * this compares the counters of the groups. @start: (nullable): the description of the bus at the
+ * start. @was_unclaimed: whether its events were then waiting for the first group. */
 static void
 report_counters (Wait *self, GVariant *start, gboolean was_unclaimed)
 {
@@ -516,8 +529,9 @@ get_failed_at (GVariant *job)
   return time_us;
 }
 
-/* No group counts what the bus has lost before the first worker came. A caller that may not read
- * the counters looks for its cancelled jobs. @id: the oldest that was waiting for that worker. */
+/* Reports events that the bus dropped before its first group existed, because no group counts those
+ * as lost. If the caller may not read the counters, this also reports the caller's cancelled jobs.
+ * @id: the oldest event that was waiting for the first group. */
 static void
 report_unclaimed (Wait *self, guint64 id, GVariant *start)
 {
@@ -545,9 +559,9 @@ report_unclaimed (Wait *self, guint64 id, GVariant *start)
     }
 }
 
-/* Like list(), but waits for the database and the leader of a cluster bus. A daemon that is
- * unreachable at the start is an error, because it may be the wrong one. Returns NULL after a
- * message. */
+/* Like list(), but waits for the database and the leader of a cluster bus. It does not wait for a
+ * headwayd that is unreachable at the start, because the user may have named the wrong one. Returns
+ * NULL after printing a message. */
 static GVariant *
 list_at_start (Wait *self, const guint64 *ids, gsize n_ids, const char *states)
 {
@@ -574,9 +588,12 @@ list_at_start (Wait *self, const guint64 *ids, gsize n_ids, const char *states)
     }
 }
 
-/* A dead letter is new if it is younger than all earlier ones, which needs no common clock. For a
- * caller that may not read the counters, the outcomes of its unfinished jobs take their place.
- * @before: the dead letters at the start. */
+/* Waits until the selected groups have no unfinished job, and reports what went wrong meanwhile.
+ * @before: the failed jobs at the start.
+ *
+ * A failure counts as new if it is later than all failures in @before. That compares only times
+ * from headwayd, so it needs no common clock. A caller that may not read the counters of the groups
+ * waits for its unfinished jobs by id instead, and gets their outcomes. */
 static int
 await_groups (Wait *self, GVariant *before)
 {
@@ -601,7 +618,8 @@ await_groups (Wait *self, GVariant *before)
   if (first != NULL && hw_cli_unclaimed_update (unclaimed))
     self->unclaimed = unclaimed;
   unclaimed_id = find_unclaimed (self, first);
-  /* Ids also begin above 1 on a bus that has replaced a closed one, so the ring must be full. */
+  /* Report dropped events only if the ring is full. A first id above 1 does not prove a loss,
+   * because a bus that has replaced a closed one starts above 1 too. */
   if (unclaimed_id > 0 && start != NULL &&
       hw_cli_dbus_get_number (start, "last-event-id") - hw_cli_group_count_dropped (start) ==
         hw_cli_dbus_get_number (start, "ring-size"))
@@ -674,7 +692,8 @@ await_given (Wait *self, GVariant *first, const Options *options)
   return HW_CLI_EXIT_OK;
 }
 
-/* `run --continue` cancels a job when it gives its item to a new one. */
+/* Whether @listed was cancelled because `headway run --continue` gave its item to a new job. Its
+ * row then has the id of the new job, so loading it fails. */
 static gboolean
 is_replaced (Wait *self, GVariant *listed)
 {
@@ -745,7 +764,8 @@ run (HwCli *cli, gpointer user_data)
   if (first == NULL)
     return self.status;
   self.commands = commands = hw_run_queue_find (cli, self.bus);
-  /* If that fails, so does the next look. */
+  /* Ignore an error here. If no worker can be started, await() runs into the same error and reports
+   * it. */
   if (commands != NULL)
     hw_run_resume_queue (commands, NULL);
   if (options->topics != NULL)

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* The part of `headway wait` that `headway pub --wait` uses too. */
 #pragma once
 
 #include "cli/cli.h"

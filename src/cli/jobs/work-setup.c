@@ -9,7 +9,8 @@
 #include <glib/gi18n.h>
 #include <glib/gstdio.h>
 
-/* Stands in the state file instead of an epoch, which never has parentheses. */
+/* The content of the state file after the group was deleted. It cannot be mistaken for an epoch,
+ * which never has parentheses. */
 #define DELETED "(deleted)"
 
 /* --- The state file -------------------------------------------------------------------------- */
@@ -90,7 +91,8 @@ hw_cli_work_check_group (HeadwayClient *client, const HwCliWorkOptions *options,
 
 /* --- The unit -------------------------------------------------------------------------------- */
 
-/* What headwayd refuses would otherwise show only in the journal. */
+/* Creates the group before the unit is installed, so that the user sees a refusal by headwayd.
+ * Otherwise it would show only in the journal. */
 static gboolean
 create_group (HeadwayClient *client, const HwCliWorkOptions *options, GError **error)
 {
@@ -136,7 +138,8 @@ dup_stop_notice (const HwCliWorkOptions *options)
                           options->words[0], options->words[1]);
 }
 
-/* The account of a service usually has no service manager of its own. */
+/* Prints @error and points to a system unit, because the account of a service usually has no
+ * service manager of its own. */
 static int
 fail_with_alternative (const GError *error)
 {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* The options of `headway work`, and the unit that runs it with them. */
+/* The parsed options of `headway work`, and the management of the systemd unit that runs a worker
+ * with those options. */
 #pragma once
 
 #include "cli/jobs/group-options.h"
@@ -11,7 +12,7 @@ typedef struct
   char **words;   /* owned: the bus, the group, then patterns */
   char **command; /* borrowed from the arguments */
   HwCliGroupOptions group;
-  GVariant *group_options; /* owned: the same, checked */
+  GVariant *group_options; /* owned: `group`, checked and converted for CreateGroup() */
   char *parallel_text;     /* owned, nullable, as is the next */
   char *timeout_text;
   char *postpone_text;     /* owned, nullable */
@@ -34,10 +35,12 @@ typedef struct
 /* Does --install, --uninstall or --print-unit. Returns the exit status. */
 int hw_cli_work_manage_unit (HwCli *cli, const HwCliWorkOptions *options);
 
-/* A unit creates a missing group, unless that was deleted. To tell the two apart, a state file has
- * the epoch in which the bus last had the group. This writes it, and reports a failure itself. */
+/* Records in a state file that the group exists in the current epoch of its bus, and prints an
+ * error if the write fails. A unit creates a missing group, but must not undo a deletion. If the
+ * group is missing although the bus still has the recorded epoch, it was deleted. */
 void hw_cli_work_remember_group (HeadwayClient *client, const HwCliWorkOptions *options);
-/* Fails with HEADWAY_ERROR_NO_SUCH_GROUP if the group was deleted, and remembers that. */
+/* Fails with HEADWAY_ERROR_NO_SUCH_GROUP if the group was deleted, and records the deletion in the
+ * state file. */
 gboolean hw_cli_work_check_group (HeadwayClient *client,
                                   const HwCliWorkOptions *options,
                                   GError **error);

@@ -25,18 +25,20 @@
 #include <unistd.h>
 
 #define PARALLEL_MAX 256
-/* The worker gives up when this many jobs cannot be killed, or as many as --parallel if that is
+/* The worker exits when this many jobs have survived SIGKILL, or as many as --parallel if that is
  * more. */
 #define ABANDONED_MIN 4
 
-/* How long the last results may wait for a headwayd that is away, normally and once the jobs
- * have been told to stop. headwayd delivers those jobs again. */
+/* How long the exit waits for an unreachable headwayd to receive the last results. The shorter time
+ * applies once the running jobs have been told to stop. If the results do not arrive, headwayd
+ * delivers those jobs again. */
 #define FLUSH_MS        30000
 #define FLUSH_KILLED_MS 2000
 /* After this long, the user is told what the exit waits for. */
 #define FLUSH_SLOW_MS 1000
 
-/* Together they leave room for the exit status in a reason of 4096 bytes. */
+/* How much of standard error and standard output goes into the reason of a failure. The two limits
+ * leave room for the exit status in a reason of 4096 bytes. */
 #define REASON_ERRORS_MAX 2048
 #define SHORT_LINE_MAX    128
 #define REASON_OUTPUT_MAX 1900
@@ -44,8 +46,9 @@
 #define START_SECONDS  60
 #define START_PAUSE_US (250 * G_TIME_SPAN_MILLISECOND)
 
-/* At a logout, systemd kills the user's service manager with all its units after 120 s. That
- * leaves time for SIGTERM, for SIGKILL 10 s later, and for returning the jobs. */
+/* How long running jobs may go on at a logout. systemd kills the user's service manager with all
+ * its units after 120 s. This value leaves time for SIGTERM, for SIGKILL 10 s later, and for
+ * returning the jobs to headwayd. */
 #define LOGOUT_SECONDS 90
 
 typedef struct
@@ -55,30 +58,31 @@ typedef struct
   GHashTable *running;             /* HwCliChild (borrowed) to HeadwayJob (owned) */
   GCancellable *stop;              /* cancelled once no further job is wanted */
   GCancellable *give_up;           /* cancelled when the last results cannot wait any longer */
-  GArray *abandoned;               /* HwCliSession, which SIGKILL has not ended */
-  guint postpone_ms;               /* the last retry delay that is known */
+  GArray *abandoned;               /* of HwCliSession: the jobs that have survived SIGKILL */
+  guint postpone_ms;               /* the retry delay of the group, as last fetched */
   HwCliLoginEnvironment *login;    /* borrowed, nullable, outlives self */
   gint64 shutdown_us;              /* monotonic: when a shutdown has ended the jobs, or 0 */
   guint n_postponing;
   guint n_signals;
-  guint n_inquiries; /* that have no answer yet */
+  guint n_inquiries; /* Inquiry requests that have no answer yet */
   guint give_up_source;
   guint logout_source;
   guint stop_source;
   guint notice_source;
   guint outage_source;
-  gboolean is_empty; /* --until-empty has ended it */
+  gboolean is_empty; /* --until-empty has ended the worker */
   gboolean is_taking;
   gboolean is_cut_short; /* the worker no longer waits for its jobs to finish */
   gboolean is_flushing;
   gboolean was_open;
   gboolean is_waiting; /* the user has been told that the connection is lost */
-  gboolean is_deleted; /* the group; this is reported last, when all jobs have ended */
+  /* The group was deleted. This is reported last, when all jobs have ended. */
+  gboolean is_deleted;
   int status;
 } Work;
 
-/* Asks whether a failed attempt was the last one. Any worker can change the number of attempts of
- * the group at any time, so only headwayd knows it. */
+/* A request that finds out whether a failed attempt was the last one. Any worker can change the
+ * number of attempts of the group at any time, so only headwayd knows it. */
 typedef struct
 {
   Work *work; /* borrowed; it waits for the answer */
@@ -87,7 +91,7 @@ typedef struct
   gboolean is_permanent;
 } Inquiry;
 
-/* Likewise asks for the retry delay of the group. */
+/* A request for the current retry delay of the group, by which `job` is then postponed. */
 typedef struct
 {
   Work *work;      /* borrowed; it waits for the answer */
@@ -109,8 +113,11 @@ fail (Work *self, const GError *error)
 
 /* --- Jobs ----------------------------------------------------------------------------------- */
 
-/* A service manager may signal the commands too, and a closed pipe kills whatever writes to it.
- * Neither is the fault of the job. SIGKILL from elsewhere means that it has run out of memory. */
+/* Whether a command has failed because the worker is stopping, so that its job is released instead
+ * of losing an attempt. A service manager may send its signal to the commands too, and a closed
+ * output pipe kills whatever writes to it. Neither is the fault of the job. A SIGKILL that this
+ * worker has not sent does count as a failure, because it means that the job has run out of
+ * memory. */
 static gboolean
 was_interrupted (const HwCliChildResult *result, gpointer user_data)
 {
@@ -139,8 +146,8 @@ on_inquired (GObject *client, GAsyncResult *result, gpointer user_data)
                 inquiry->work->options->words[0], id);
 }
 
-/* Appends the last lines of @stream (nullable) that fit into @max_bytes. A long line keeps its end.
- */
+/* Appends the last lines of @stream, (nullable), that fit into @max_bytes. If the limit cuts deep
+ * into a long line, the end of that line is kept. */
 static void
 append_last_lines (GString *text, const GString *stream, gsize max_bytes)
 {
@@ -162,7 +169,8 @@ append_last_lines (GString *text, const GString *stream, gsize max_bytes)
   g_string_append (text, start);
 }
 
-/* Standard error comes last, because `jobs` shows the last line. Returns: (transfer full). */
+/* Returns: (transfer full): the reason for a failure, with the ends of both output streams.
+ * Standard error comes last, because `headway jobs` shows the last line. */
 static char *
 dup_reason (const HwCliChildResult *result)
 {
@@ -240,12 +248,14 @@ dup_string (const char *text, gsize length, gsize max_bytes, gboolean *is_cut)
       *is_cut = start > valid;
       if (json->len <= max_bytes)
         return g_string_free (json, FALSE);
-      /* An escape has up to six bytes. */
+      /* A byte of text takes up to six bytes in JSON, so skip only a sixth of the excess and try
+       * again. */
       start = g_utf8_find_next_char (start + (json->len - max_bytes - 1) / 6, NULL);
     }
 }
 
-/* `pub --wait` adds the last newline again. */
+/* Acknowledges @job with @output as its result. A final newline is dropped, because `headway pub
+ * --wait` adds one when it prints the result. */
 static void
 ack (HeadwayJob *job, const GString *output)
 {
@@ -273,7 +283,8 @@ on_progress (HwCliChild *child, const GString *line, gpointer user_data)
   headway_job_set_progress (job, string, NULL);
 }
 
-/* headwayd has decided the outcome already, so this does not cause another attempt. */
+/* Reports a job that was stopped because it was cancelled or has lost its lease. headwayd has
+ * decided the outcome already, so the release does not cause another attempt. */
 static void
 report_stop (HeadwayJob *job)
 {
@@ -284,7 +295,9 @@ report_stop (HeadwayJob *job)
   headway_job_release (job);
 }
 
-/* A supervisor can kill what this process cannot, and at least reports the failure. */
+/* Gives up on a job whose processes have survived SIGKILL. If too many such jobs are still running,
+ * the worker exits with an error, because a supervisor can kill what this process cannot, and at
+ * least reports the failure. */
 static void
 abandon (Work *self, HeadwayJob *job, const HwCliSession *session)
 {
@@ -302,8 +315,10 @@ abandon (Work *self, HeadwayJob *job, const HwCliSession *session)
   g_cancellable_cancel (self->stop);
 }
 
-/* A script that traps SIGTERM can reach its end with the status 0 although its work is not done. A
- * command that had exited before keeps its status, even if its last output was still awaited. */
+/* Whether the command was still running when a shutdown made this worker send SIGTERM. Its exit
+ * status then proves nothing, because a script that traps SIGTERM can exit with 0 although its work
+ * is not done. A command that had exited earlier keeps its status, even if its last output was
+ * still awaited. */
 static gboolean
 was_ended_by_shutdown (Work *self, const HwCliChildResult *result)
 {
@@ -396,7 +411,8 @@ on_taken (GObject *source, GAsyncResult *result, gpointer user_data)
   g_autoptr (HeadwayJob) job = headway_worker_next_finish (self->worker, result, &error);
 
   self->is_taking = FALSE;
-  /* A command that cannot start here would use up the attempts of every job. */
+  /* If the command cannot start, release the job and stop the worker. Failing the job instead would
+   * use up the attempts of every job in the group. */
   if (job != NULL && (g_cancellable_is_cancelled (self->stop) || !start_job (self, job, &error)))
     headway_job_release (job);
   if (error != NULL && !g_error_matches (error, G_IO_ERROR, G_IO_ERROR_CANCELLED))
@@ -465,7 +481,8 @@ on_awaited (Work *self)
     on_state (self);
 }
 
-/* The next message bus may have another address, which a unit gets only when it starts again. */
+/* Makes an idle unit exit with an error if its message bus stays unreachable. The next message bus
+ * may have another address, which the unit gets only when systemd starts it again. */
 static gboolean
 on_long_outage (gpointer user_data)
 {
@@ -478,8 +495,9 @@ on_long_outage (gpointer user_data)
   return G_SOURCE_CONTINUE;
 }
 
-/* Unless await_daemon() has reached headwayd, its absence at the start is an error. One that
- * refuses the request has been reached. */
+/* Called when the worker has to wait for headwayd. With --until-empty, await_daemon() has not run,
+ * so it is an error if headwayd has never been reached. A headwayd that refuses or defers the
+ * request counts as reached. */
 static void
 on_waiting (Work *self, const GError *reason)
 {
@@ -531,7 +549,8 @@ give_up_after (Work *self, guint ms)
   self->give_up_source = g_timeout_add_once (ms, on_give_up, self);
 }
 
-/* A job that is ended here keeps its attempt, which it would lose if systemd killed it. */
+/* Ends all running commands with @end_child. Their jobs are then released without using an attempt,
+ * which they would lose if systemd killed them together with the worker. */
 static void
 cut_short (Work *self, void (*end_child) (HwCliChild *))
 {
@@ -575,7 +594,8 @@ on_stop_overdue (gpointer user_data)
 
   if (self->is_cut_short || !hw_cli_unit_is_manager_stopping ())
     return G_SOURCE_CONTINUE;
-  /* Whoever gives --stop-timeout expects SIGTERM, so the status 0 then means success. */
+  /* Distrust the exit status of the commands only without --stop-timeout. A user who gives that
+   * option expects SIGTERM, so status 0 then means success. */
   if (self->options->stop_timeout_text == NULL)
     self->shutdown_us = g_get_monotonic_time ();
   terminate_jobs (self);
@@ -622,7 +642,8 @@ on_flushed (GObject *source, GAsyncResult *result, gpointer user_data)
   self->is_flushing = FALSE;
   if (headway_worker_flush_finish (self->worker, result, &error))
     return;
-  /* An earlier error explains this one, but ending the jobs does not. */
+  /* Stay silent if an earlier error has been printed, because it explains this one. A failure
+   * status that only comes from cut_short() is no such explanation. */
   if (self->status != HW_CLI_EXIT_OK && !self->is_cut_short)
     return;
   if (!g_cancellable_is_cancelled (self->give_up))
@@ -674,11 +695,12 @@ report_deletion (const HwCliWorkOptions *options)
 {
   hw_cli_say (_ ("group \"%s\" of bus \"%s\" was deleted; exiting"), options->words[1],
               options->words[0]);
-  /* systemd would restart the worker again and again. */
+  /* A unit exits with success, because systemd would otherwise restart it again and again. */
   return options->is_unit ? HW_CLI_EXIT_OK : HW_CLI_EXIT_FAILED;
 }
 
-/* The exit status says only that the group is empty. */
+/* Mentions the failed jobs of the group after --until-empty, because the exit status says only that
+ * no job is unfinished. */
 static void
 say_failed (HwCli *cli, const HwCliWorkOptions *options)
 {
@@ -731,7 +753,8 @@ work (HwCli *cli, const HwCliWorkOptions *options, HwCliLoginEnvironment *login)
     say_failed (cli, options);
   if (!self.is_deleted)
     return self.status;
-  /* This records the deletion while the bus still has the epoch that proves it. */
+  /* Record the deletion in the state file now, while the bus still has the epoch that proves it
+   * (see work-setup.h). */
   if (options->is_unit)
     hw_cli_work_check_group (hw_cli_get_client (cli), options, NULL);
   return report_deletion (options);
@@ -744,8 +767,9 @@ is_unreachable (const GError *error)
          !hw_cli_is_deferral (error);
 }
 
-/* Containers and units start in any order. The wait ends, because the user may have named the wrong
- * daemon. Any answer will do: the steps that follow report a refusal. */
+/* Waits for headwayd to answer, because containers and units start in any order. The wait is
+ * limited, because the user may have named the wrong daemon. A refusal counts as an answer, and the
+ * steps that follow report it. */
 static gboolean
 await_daemon (HwCli *cli, const char *bus, GError **error)
 {
@@ -802,7 +826,8 @@ run (HwCli *cli, gpointer user_data)
 static gboolean
 check_unit_options (const HwCli *cli, const HwCliWorkOptions *options, GError **error)
 {
-  /* GOption ignores the value of a flag, and this form would end up in the unit. */
+  /* Refuse a form such as --install=yes. GOption would accept it, but dup_arguments() in
+   * work-setup.c would not remove it from the command line of the unit. */
   for (char **at = options->arguments; *at != NULL && !g_str_equal (*at, "--"); at++)
     if (g_regex_match_simple ("^--(install|uninstall|print-unit)=", *at, G_REGEX_RAW, 0))
       return hw_cli_refuse (error, _ ("%s: this option takes no value"), *at);
