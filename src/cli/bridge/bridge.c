@@ -1,4 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* `headway bridge`: checks the arguments, connects to the message buses, and runs the desktop
+ * bridge or the generic bridge until a signal or a fatal error. */
 #include "config.h"
 
 #include "cli/bridge/bridge.h"
@@ -41,7 +43,8 @@ on_closed (GDBusConnection *connection, gboolean is_remote, const GError *cause,
   on_failed (error, user_data);
 }
 
-/* The bus may exist, or the first publish may create it. Any lasting failure shows there too. */
+/* Only an invalid name is an error here. The bus may exist already, or the first publish may create
+ * it, and that publish reports any other lasting failure. */
 static void
 on_created (GObject *client, GAsyncResult *result, gpointer user_data)
 {
@@ -78,8 +81,9 @@ connect_to (Bridge *self, GBusType type, GError **error)
   return connection;
 }
 
-/* A second bridge would replace the values of the first, and remove them when it exits. A name on
- * the session bus serves as the lock; a sandbox that may not own it goes without. */
+/* Ensures that only one desktop bridge publishes to @bus. A second bridge would replace the values
+ * of the first, and remove them when it exits. A name on the session bus serves as the lock. In a
+ * sandbox that may not own the name, the bridge runs without the lock. */
 static gboolean
 lock_desktop (const HwCli *cli, GDBusConnection *session, const char *bus, GError **error)
 {
@@ -106,7 +110,8 @@ lock_desktop (const HwCli *cli, GDBusConnection *session, const char *bus, GErro
   return FALSE;
 }
 
-/* One of the two message buses is enough, as in a container or on a server. */
+/* Watches the services on the system bus and on the session bus. It is enough if one of the two can
+ * be reached, as in a container or on a server. */
 static void
 watch_desktop (
   Bridge *self, const HwCli *cli, const char *bus, HwDesktopBridge *desktop, GPtrArray *watches)
@@ -130,7 +135,8 @@ watch_desktop (
     self->error = g_steal_pointer (&session_error);
 }
 
-/* GetBus gives an expired bus its options back, which an explicit creation would discard. */
+/* Calls GetBus, which brings back an expired bus with its old options. The explicit creation that
+ * follows would otherwise discard them. */
 static void
 restore_bus (HwCli *cli, const char *name)
 {
@@ -160,7 +166,8 @@ run (HwCli *cli, char **words, GBusType from, const char *prefix)
   int status;
 
   restore_bus (cli, words[0]);
-  /* Otherwise an invalid name would go unnoticed until there is something to publish. */
+  /* Create the bus now, because an invalid name would otherwise go unnoticed until there is
+   * something to publish. */
   headway_client_create_bus_async (hw_cli_get_client (cli), words[0], NULL, NULL, on_created,
                                    &self);
   if (words[1] == NULL)
@@ -170,7 +177,8 @@ run (HwCli *cli, char **words, GBusType from, const char *prefix)
   if (self.error == NULL)
     g_main_loop_run (self.loop);
 
-  /* headwayd removes the values when the connection closes. */
+  /* Stop the queue before freeing the watches, which would publish a removal for each value.
+   * headwayd removes the values anyway when the connection closes. */
   hw_bridge_queue_stop (queue);
   g_ptr_array_set_size (watches, 0);
   status = self.error != NULL ? hw_cli_fail (self.error) : HW_CLI_EXIT_OK;

@@ -1,6 +1,4 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* The bridge converts D-Bus values to JSON itself. json-glib turns a uint64 of 2^63 or more into
- * a negative number, and writes NaN, which is not JSON. */
 #include "config.h"
 
 #include "cli/bridge/convert.h"
@@ -23,7 +21,8 @@ append_double (GString *json, double number)
   g_string_append (json, text);
 }
 
-/* D-Bus keys can be numbers or booleans, but JSON keys are strings. */
+/* Appends a dictionary entry. Its key is quoted if necessary, because D-Bus keys can be numbers or
+ * booleans, but JSON keys are strings. */
 static void
 append_member (GString *json, GVariant *entry)
 {

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Converts D-Bus values to JSON. */
 #pragma once
 
 #include <glib.h>

@@ -8,7 +8,8 @@
 #include <string.h>
 #include <unistd.h>
 
-/* g_variant_lookup() skips a property of the wrong type, so that counts as missing throughout. */
+/* Throughout this file, a property of the wrong type counts as missing, because g_variant_lookup()
+ * skips it. */
 
 #define UPOWER         "org.freedesktop.UPower"
 #define UPOWER_PATH    "/org/freedesktop/UPower"
@@ -26,7 +27,7 @@
 #define NM_STATE_CONNECTED_LOCAL  50
 #define NM_STATE_CONNECTED_GLOBAL 70
 
-/* Bytes of a title, artist or album. */
+/* The maximum length of a title, artist or album, in bytes. */
 #define TEXT_MAX 4096
 
 /* @value: (transfer floating) (nullable): NULL removes the value. */
@@ -96,9 +97,9 @@ is_graphical (GVariant *session)
   return g_str_equal (type, "wayland") || g_str_equal (type, "x11");
 }
 
-/* A user service belongs to no session, so the bridge looks for the one that the user sits at.
- * Returns: higher for a better match; 0 for the session of another user, and for one that only
- * processes left over from a logout keep alive. */
+/* Ranks a login session. A user service belongs to no session, so the bridge has to guess at which
+ * one the user sits. Returns: a higher number for a better match. It is 0 for the session of
+ * another user, and for a session that is kept alive only by processes left over from a logout. */
 static guint
 rank_session (GVariant *properties)
 {
@@ -174,7 +175,8 @@ announce_lock (HwDesktopBridge *self, gboolean is_locked)
   self->is_locked = is_locked;
 }
 
-/* Of equal sessions, the current one stays. Returns: (transfer none) (nullable): a path. */
+/* Returns: (transfer none) (nullable): the path of the session with the highest rank. In a tie, the
+ * current session is kept. */
 static const char *
 choose_session (HwDesktopBridge *self, GHashTable *sessions)
 {
@@ -198,7 +200,8 @@ choose_session (HwDesktopBridge *self, GHashTable *sessions)
   return best;
 }
 
-/* While only some of the sessions have been read, the wrong one could look best. */
+/* Chooses the session and publishes its lock state. This waits until the mirror has settled,
+ * because the wrong session could look best while only some have been read. */
 static void
 on_logind_settled (HwMirror *mirror, gpointer user_data)
 {
@@ -219,7 +222,8 @@ on_logind_settled (HwMirror *mirror, gpointer user_data)
   publish (self, mirror, "session.locked", g_variant_new_boolean (self->hint));
   for (; n_toggles > 0; n_toggles--)
     announce_lock (self, n_toggles % 2 == 1 ? self->hint : !self->hint);
-  /* Nobody has unlocked a screen if an SSH session is all that is left. */
+  /* Switching to a session that is not graphical causes no lock or unlock event. If only an SSH
+   * session is left, nobody has unlocked a screen. */
   if (!self->has_lock_state || is_graphical (session))
     announce_lock (self, self->hint);
 }
@@ -291,8 +295,9 @@ on_network_signaled (HwMirror *mirror,
 
 /* --- MPRIS ----------------------------------------------------------------------------------- */
 
-/* Players send a string or a list, whatever the specification says. @metadata: (nullable). Returns:
- * (transfer floating): "" if there is none. */
+/* Returns: (transfer floating): the text for @key in @metadata, (nullable), or "" if there is none.
+ * Both a string and a list are accepted, because players send either, whatever the specification
+ * says. */
 static GVariant *
 get_text (GVariant *metadata, const char *key)
 {
@@ -320,7 +325,7 @@ get_status (GVariant *properties)
   return "stopped";
 }
 
-/* @name: (nullable): for the member `player`. */
+/* @name: (nullable): the value of the member `player`, which is left out if this is NULL. */
 static GVariant *
 describe_player (GVariant *properties, const char *name)
 {
@@ -349,7 +354,7 @@ get_player_name (const HwMirror *mirror)
 typedef struct
 {
   const HwMirror *mirror; /* borrowed, outlives self */
-  char *data;             /* owned: its JSON for `playback` */
+  char *data;             /* owned: the JSON to publish on the topic `playback` */
   gboolean is_playing;
 } Player;
 
@@ -363,7 +368,8 @@ update_players (GQueue *players, const HwMirror *mirror, GVariant *properties)
 
   while (link != NULL && ((Player *) link->data)->mirror != mirror)
     link = link->next;
-  /* A player that is found paused has played at some time, so it joins as the oldest. */
+  /* Add a new player unless it is stopped. A player that is found paused has played at some time,
+   * so it joins as the oldest. */
   if (link == NULL && g_str_equal (status, "stopped"))
     return;
   if (link == NULL)
@@ -430,13 +436,14 @@ hw_desktop_bridge_watch_system (HwDesktopBridge *self,
                                 GPtrArray *watches)
 {
   static const HwMirrorListener upower = { on_upower_started, on_upower_changed };
-  /* logind sends no signal when the State of a session becomes "closing". */
+  /* Use `rereads`, because logind sends no signal when the State of a session becomes "closing". */
   static const HwMirrorListener logind = { on_logind_started, on_logind_changed, on_logind_signaled,
                                            on_logind_settled, .rereads = TRUE };
   static const HwMirrorListener network = { on_network_started, on_network_changed,
                                             on_network_signaled };
 
-  /* UPower runs only once a client has asked for it. The others are the administrator's choice. */
+  /* Activate only UPower, which runs only once a client has asked for it. Whether logind and
+   * NetworkManager run is the administrator's choice. */
   g_ptr_array_add (watches, hw_watch_new (connection, UPOWER, TRUE, &upower, self));
   g_ptr_array_add (watches, hw_watch_new (connection, LOGIND, FALSE, &logind, self));
   g_ptr_array_add (watches, hw_watch_new (connection, NM, FALSE, &network, self));

@@ -17,12 +17,15 @@ typedef struct
   HwBridgeQueue *queue; /* borrowed, outlives self */
 
   char *session;   /* owned, nullable: the path of the session that `session.locked` follows */
-  gboolean hint;   /* its newest LockedHint */
+  gboolean hint;   /* the latest LockedHint of that session */
   guint n_toggles; /* changes of that hint that have not been published */
   gboolean has_lock_state;
-  gboolean is_locked; /* as of the last event or the start; kept while there is no session */
+  /* The lock state of the last event, or at the start. It is kept while there is no session. */
+  gboolean is_locked;
 
-  GQueue players; /* owned: those that have played, the last to start or stop playing first */
+  /* Owned: the media players that have played, beginning with the one that started or stopped most
+   * recently. */
+  GQueue players;
 } HwDesktopBridge;
 
 /* Adds a HwWatch to @watches for each of UPower, logind and NetworkManager. */

@@ -31,7 +31,8 @@ make_topic (const HwGenericBridge *self,
   return g_strjoin (".", prefix, object, get_last (interface, '.'), member, NULL);
 }
 
-/* D-Bus names and paths have no character that JSON would escape. @member: (nullable). */
+/* Nothing is escaped, because D-Bus names and paths have no character that JSON would escape.
+ * @member: (nullable). */
 static char *
 make_meta (const char *service, const char *path, const char *interface, const char *member)
 {

@@ -6,8 +6,8 @@
 
 G_BEGIN_DECLS
 
-/* `headway bridge BUS NAME`: the properties and signals of any service, as they are. All members
- * are borrowed. */
+/* The bridge of `headway bridge BUS NAME`, which publishes the properties and signals of any
+ * service without interpreting them. All members are borrowed. */
 typedef struct
 {
   HwBridgeQueue *queue;

@@ -16,23 +16,27 @@
 /* The system bus lets a connection wait for 128 replies, and counts a call that has timed out. So
  * calls have no timeout, and a service that hangs holds only this many. */
 #define CALLS_MAX 2
-/* Bytes of paths, properties, interface descriptions and waiting calls of one service. */
+/* The memory limit for one service: its paths, properties, interface descriptions and waiting
+ * calls. */
 #define BYTES_MAX   (8 * 1024 * 1024)
 #define ENTRY_BYTES 256
 
-/* A token bucket for signals, each of which costs one token and another per KiB. When it is empty,
- * the match rule is removed for a while, so that the flood stays in the message bus. */
+/* A token bucket for signals. Each signal costs one token, plus one per KiB. When the bucket is
+ * empty, the match rule is removed for a while, so that the message bus stops sending the flood. */
 #define TOKENS_MAX        10000
 #define TOKENS_PER_SECOND 4000
 #define PAUSE_MS          500
 
-/* A signal of a new object waits this long for the names of its arguments. */
+/* A signal of a new object is held back for up to this long, until introspection has given the
+ * names of its arguments. */
 #define HOLD_MS 300
-/* An object that a signal or property mentions is asked after this delay. systemd loads a unit for
- * any call to it, and sends UnitNew and UnitRemoved; asking at once would repeat that forever. */
+/* An object that a signal or a property mentions is introspected after this delay. systemd loads a
+ * unit for any call to it, and then sends UnitNew and UnitRemoved. Introspecting at once would
+ * repeat that forever. */
 #define PROBE_MS 100
-/* Some services take their name before they export their objects. After the quiet retries the
- * user is told, and the delay doubles each time, so that the last retry comes after a minute. */
+/* Reading a service is retried, because some services take their name before they export their
+ * objects. After RETRIES_QUIET retries the user is told, and the delay doubles each time, so that
+ * the last retry comes after a minute. */
 #define RETRY_MS      250
 #define RETRIES_QUIET 3
 #define RETRIES_MAX   10
@@ -42,20 +46,20 @@
 typedef struct
 {
   GHashTable *interfaces; /* owned: name (owned) → a{sv} (owned), or NULL until it has been read */
-  gboolean is_known;      /* it needs no introspection, or that has ended */
-  gboolean is_described;  /* introspection has shown an interface of its own */
+  gboolean is_known;      /* introspection has ended, or is not needed */
+  gboolean is_described;  /* introspection has shown a non-standard interface */
   gboolean is_reported;   /* the user has been told that nothing is there */
 } Object;
 
 typedef struct
 {
   HwMirror *mirror; /* borrowed, unless the call is cancelled */
-  char *key;        /* owned: the next three, for finding duplicates */
+  char *key;        /* owned: path, interface and method, for finding duplicates */
   char *path;       /* owned */
   char *interface;  /* owned: for GetAll(), its argument */
   const char *method;
   HwMirrorReply on_reply;
-  gboolean wants_errors; /* as a reply of NULL */
+  gboolean wants_errors; /* `on_reply` gets NULL after an error */
 } Call;
 
 struct _HwMirror
@@ -76,10 +80,10 @@ struct _HwMirror
   gboolean has_overflowed;
 
   GQueue calls;     /* Call (owned): not sent yet */
-  GHashTable *keys; /* owned: their keys (borrowed) */
+  GHashTable *keys; /* owned: the set of the keys (borrowed) of `calls` */
   guint n_sent;
   GCancellable *cancellable; /* owned */
-  guint n_retries;           /* that have begun */
+  guint n_retries;           /* how many retries have begun */
   gboolean has_reported_error;
   guint retry;   /* source */
   guint silence; /* source */
@@ -87,12 +91,16 @@ struct _HwMirror
   guint subscription;
   gint64 empty_us; /* when the token bucket was, or would have been, empty */
   gint64 flooded_us;
-  gsize busy_tokens; /* taken since the main loop was last idle */
+  gsize busy_tokens; /* tokens taken since the main loop was last idle */
   guint idle;        /* source */
   guint pause;       /* source */
-  GQueue held; /* `(sssv)` (owned): signals, in order, the first of which is of an unknown object */
-  guint hold;  /* source */
-  gboolean is_mute; /* it has let signals wait in vain, and has not replied since */
+  /* `(sssv)` (owned): the signals that are held back, in order, until the object of the first one
+   * has been introspected. */
+  GQueue held;
+  guint hold; /* source */
+  /* The service has not replied since signals were held back for HOLD_MS in vain, so no more are
+   * held back. */
+  gboolean is_mute;
 };
 
 static void send_calls (HwMirror *self);
@@ -162,7 +170,8 @@ get_properties (HwMirror *self, const char *path, const char *interface)
   return object != NULL ? g_hash_table_lookup (object->interfaces, interface) : NULL;
 }
 
-/* Changes an interface that is being mirrored. @properties: (transfer full) (nullable). */
+/* Replaces the properties of an interface that is being mirrored, and tells the listener.
+ * @properties: (transfer full) (nullable). */
 static void
 store (HwMirror *self, const char *path, const char *interface, GVariant *properties)
 {
@@ -194,7 +203,8 @@ remove_interface (HwMirror *self, const char *path, const char *interface)
     self->bytes -= weigh (interface, NULL);
 }
 
-/* Returns: (transfer full): the keys of @table, which can then be changed. */
+/* Returns: (transfer full): a copy of the keys of @table, so that the table can be changed during
+ * an iteration. */
 static char **
 dup_keys (GHashTable *table)
 {
@@ -211,7 +221,7 @@ remove_object (HwMirror *self, const char *path)
 
   for (guint i = 0; interfaces != NULL && interfaces[i] != NULL; i++)
     remove_interface (self, path, interfaces[i]);
-  /* An object that the user has named may come back. */
+  /* Keep the entry of an object that the user has named, because the object may come back. */
   if (object != NULL && (self->finds_objects || !self->introspects))
     {
       self->bytes -= weigh (path, NULL);
@@ -237,7 +247,8 @@ compare_names (gconstpointer a, gconstpointer b, gpointer user_data)
   return strcmp (a, b);
 }
 
-/* Sorts, so that equal properties give equal JSON. @old: (nullable). Returns: (transfer full). */
+/* Returns: (transfer full): the properties @old, (nullable), with @changes applied. They are sorted
+ * by name, so that equal properties give equal JSON. */
 static GVariant *
 merge (GVariant *old, GVariant *changes)
 {
@@ -252,7 +263,8 @@ merge (GVariant *old, GVariant *changes)
   for (GTreeNode *at = g_tree_node_first (tree); at != NULL; at = g_tree_node_next (at))
     g_variant_builder_add (&builder, "{sv}", g_tree_node_key (at), g_tree_node_value (at));
   merged = g_variant_ref_sink (g_variant_builder_end (&builder));
-  /* Serializing makes its memory match its size, and lets go of the messages. */
+  /* Serialize the value, so that its memory matches g_variant_get_size(), and it no longer refers
+   * to the D-Bus messages. */
   g_variant_get_data (merged);
   return g_steal_pointer (&merged);
 }
@@ -356,7 +368,8 @@ settle (HwMirror *self)
     self->listener->settled (self, self->user_data);
 }
 
-/* Whether @call has failed for an existing object, without saying that it is gone. */
+/* Whether @call is an introspection of a known object that has failed with an error that does not
+ * say that the object is gone. */
 static gboolean
 is_inconclusive (HwMirror *self, const Call *call, const GError *error)
 {
@@ -451,7 +464,8 @@ hw_mirror_follow (HwMirror *self, const char *path, const char *interface)
 
 /* --- Finding objects ------------------------------------------------------------------------- */
 
-/* Whether the object at @path is to be mirrored. Starts to explore a new one. */
+/* Returns whether the object at @path is to be mirrored. If all objects are, a new one is added and
+ * introspected. */
 static gboolean
 admit (HwMirror *self, const char *path)
 {
@@ -490,7 +504,7 @@ on_managed_objects (HwMirror *self, const char *manager, const char *interface, 
     add_interfaces (self, path, interfaces);
 }
 
-/* @bytes: an upper bound of what @info takes. */
+/* @bytes: an upper bound of the memory that @info takes. */
 static void
 learn_interface (HwMirror *self, const char *path, GDBusInterfaceInfo *info, gsize bytes)
 {
@@ -498,12 +512,14 @@ learn_interface (HwMirror *self, const char *path, GDBusInterfaceInfo *info, gsi
     hw_mirror_call (self, path, OBJECT_MANAGER, "GetManagedObjects", on_managed_objects);
   if (!g_hash_table_contains (self->infos, info->name) && reserve (self, bytes))
     g_hash_table_insert (self->infos, info->name, g_dbus_interface_info_ref (info));
-  /* Some services list no properties although they have some. */
+  /* Read the properties even if @info lists none, because some services have properties that they
+   * do not list. */
   if (!g_str_has_prefix (info->name, STANDARD))
     hw_mirror_follow (self, path, info->name);
 }
 
-/* @node: (nullable). Some services list the standard interfaces for every parent of an object. */
+/* Whether @node, (nullable), has an interface besides the standard ones. Those prove nothing,
+ * because some services list them for every parent of an object. */
 static gboolean
 has_own_interface (const GDBusNodeInfo *node)
 {
@@ -513,7 +529,8 @@ has_own_interface (const GDBusNodeInfo *node)
   return FALSE;
 }
 
-/* Nothing is at a path that the user has named, or in the whole service. */
+/* Called if there is nothing at a path that the user has named, or nothing in the whole service.
+ * Schedules a retry, and tells the user once the quiet retries are used up. */
 static void
 retry_or_report (HwMirror *self, const char *path, Object *object)
 {
@@ -589,7 +606,8 @@ hw_mirror_explore (HwMirror *self, const char *const *paths)
     introspect (self, paths[i]);
 }
 
-/* A mentioned path may belong to another service, or to an object that is gone. */
+/* Adds a mentioned object only if introspection finds something there. The path may belong to
+ * another service, or to an object that is gone. */
 static void
 on_probed (HwMirror *self, const char *path, const char *interface, GVariant *reply)
 {
@@ -649,7 +667,8 @@ probe_unless_in (HwMirror *self, GHashTable *paths, GHashTable *others)
     self->probe = g_timeout_add_once (PROBE_MS, on_probe_due, self);
 }
 
-/* Finds out whether the objects exist that only one of the values mentions. Both are nullable. */
+/* Schedules an introspection of each object whose path is in only one of @before and @after, to
+ * find out whether it exists. Both are nullable. */
 static void
 probe_difference (HwMirror *self, GVariant *before, GVariant *after)
 {
@@ -711,8 +730,9 @@ apply_manager_signal (HwMirror *self, const char *member, GVariant *arguments)
 }
 
 /* Services without an object manager announce objects in signals of any name, such as
- * DeviceAdded(o), SessionNew(s, o) and UserDeleted(o), so the object itself is asked. One that is
- * said to be removed is not, because systemd would load it again. */
+ * DeviceAdded(o), SessionNew(s, o) and UserDeleted(o). So the object is introspected to see whether
+ * it exists. After a signal whose name ends in "Removed", the object is dropped without that check,
+ * because a call would make systemd load it again. */
 static void
 apply_announcement (HwMirror *self, const char *member, GVariant *arguments)
 {
@@ -773,7 +793,8 @@ on_held_too_long (gpointer user_data)
 
 static void subscribe (HwMirror *self);
 
-/* Reads everything again, because changes have been missed. */
+/* Subscribes again after a flood, and reads everything again, because changes were missed during
+ * the pause. */
 static void
 on_pause_over (gpointer user_data)
 {
@@ -803,8 +824,10 @@ on_idle (gpointer user_data)
   return G_SOURCE_REMOVE;
 }
 
-/* GDBus queues signals without bound. A machine too slow to empty the bucket shows a flood by never
- * becoming idle. */
+/* Takes @n tokens for a signal. If there is a flood, pauses the subscription and returns FALSE,
+ * because GDBus would queue the signals without bound. A slow machine may never process enough
+ * signals to empty the bucket, so it also counts as a flood if TOKENS_MAX tokens are taken while
+ * the main loop is never idle. */
 static gboolean
 take_tokens (HwMirror *self, gsize n)
 {

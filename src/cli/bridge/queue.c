@@ -8,13 +8,16 @@
 #include <glib/gi18n.h>
 #include <string.h>
 
-/* One publish is under way at a time, so a quiet source waits for at most this much of a flood. */
+/* The size of one publish. Only one is in flight at a time, so a quiet source waits for at most
+ * this much of a flood. */
 #define BATCH_EVENTS 128
 #define BATCH_BYTES  (128 * 1024)
-/* Bytes of waiting events. A source may fill half of what the others leave. */
+/* The limit for the bytes of all waiting events. One source may fill half of the room that the
+ * other sources leave. */
 #define EVENT_BYTES_MAX (8 * 1024 * 1024)
 #define ITEM_BYTES      128
-/* Values and removals that wait, for when objects come and go while headwayd is away. */
+/* The limit for the number of values, including removals that wait to be published. Those pile up
+ * if objects come and go while headwayd is unreachable. */
 #define VALUES_MAX 65536
 
 #define RETRY_MS  250
@@ -32,7 +35,7 @@ typedef struct
 {
   char *source; /* owned */
   char *topic;  /* owned */
-  char *data;   /* owned, nullable: a value that is to be removed */
+  char *data;   /* owned, nullable: NULL if the value is to be removed */
   char *meta;   /* owned, nullable */
   char *origin; /* owned, nullable */
   gboolean is_value;
@@ -47,11 +50,11 @@ struct _HwBridgeQueue
   HwBridgeFailed failed;
   gpointer user_data;
   GCancellable *cancellable; /* owned */
-  GQueue sources;            /* Source (owned): those with items, the next one first */
+  GQueue sources;            /* Source (owned): the sources with items, the next to serve first */
   GHashTable *values;        /* owned: topic (borrowed) → Item (owned) */
   gsize bytes;
   GQueue batch;    /* Item (owned): taken from the sources, and not yet published */
-  guint n_in_call; /* how many of these the current call has */
+  guint n_in_call; /* how many items of `batch` the current publish has */
   gboolean is_stopped;
   guint retry;  /* source; nothing is sent meanwhile */
   guint report; /* source */
@@ -215,7 +218,8 @@ settle (HwBridgeQueue *self, Item *item, const GError *error)
   else if (error != NULL)
     {
       note_loss (self, item->topic, error->message);
-      /* No value is better than an outdated one. */
+      /* If the new value was refused, remove the old one, because having no value is better than
+       * having an outdated one. */
       if (item->is_value && item->data != NULL && !item->is_waiting)
         {
           g_clear_pointer (&item->data, g_free);
@@ -246,7 +250,8 @@ on_published (GObject *client, GAsyncResult *result, gpointer user_data)
     }
   if (error != NULL && is_temporary (error))
     self->retry = g_timeout_add_once (RETRY_MS, on_retry, self);
-  /* One event can have a whole batch refused, so that is sent again one by one. */
+  /* One bad event is enough for headwayd to refuse a whole batch. So keep the items in `batch`,
+   * from where pump() sends them again one by one. */
   else if (error != NULL && n > 1)
     n = 0;
   for (guint i = 0; i < n; i++)

@@ -21,13 +21,14 @@ HwBridgeQueue *hw_bridge_queue_new (HeadwayClient *client,
                                     const char *bus,
                                     HwBridgeFailed failed,
                                     gpointer user_data);
-/* Sends nothing more. What is still waiting is reported when @self is freed. */
+/* Stops publishing. Events that are still waiting are reported as lost when @self is freed. */
 void hw_bridge_queue_stop (HwBridgeQueue *self);
 void hw_bridge_queue_free (HwBridgeQueue *self);
 
 /* Publishes a transient value if it has changed. @data: (nullable): JSON; NULL removes the value.
  * @meta: (nullable): a JSON object. @origin: (nullable): where the value comes from, in words for
- * the user. A topic belongs to the first origin that sets it, until that removes the value. */
+ * the user. A topic belongs to the first origin that sets it, until that origin removes the
+ * value. */
 void hw_bridge_queue_set (HwBridgeQueue *self,
                           const char *source,
                           const char *topic,

@@ -9,7 +9,8 @@
 #include <glib/gi18n.h>
 #include <string.h>
 
-/* With the two calls of each mirror, this stays within the 128 that the system bus allows. */
+/* Each mirror has up to two calls pending, so this stays within the 128 pending calls that the
+ * system bus allows. */
 #define SERVICES_MAX 60
 
 struct _HwWatch

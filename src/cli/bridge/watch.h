@@ -12,8 +12,8 @@ G_BEGIN_DECLS
  */
 typedef struct _HwWatch HwWatch;
 
-/* @pattern: a bus name, or a prefix and `.*`. @activates: asks the message bus once to start the
- * service, if @pattern is a name. @listener and @user_data outlive the watch. */
+/* @pattern: a D-Bus name, or a prefix followed by `.*`. @activates: asks the message bus once to
+ * start the service, if @pattern is a name. @listener and @user_data outlive the watch. */
 HwWatch *hw_watch_new (GDBusConnection *connection,
                        const char *pattern,
                        gboolean activates,
@@ -22,7 +22,8 @@ HwWatch *hw_watch_new (GDBusConnection *connection,
 void hw_watch_free (HwWatch *self);
 
 typedef void (*HwWatchAbsent) (const char *pattern, gpointer user_data);
-/* @absent is called once if no matching service runs at the start, or can be started. */
+/* @absent is called once if no matching service is running at the start and none could be
+ * activated. */
 void hw_watch_set_absent_func (HwWatch *self, HwWatchAbsent absent);
 
 G_END_DECLS
