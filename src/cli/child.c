@@ -32,19 +32,24 @@
 #define PROGRESS_FD    3
 #define TERM_DELAY_US  (10 * G_TIME_SPAN_SECOND)
 #define KILL_DELAY_US  (10 * G_TIME_SPAN_SECOND)
-/* SIGKILL does not end a process of another user, or one that waits for a hung file system. */
+/* How long to wait after SIGKILL before giving up on a session. The signal does not end a process
+ * of another user, or one that waits for a hung file system. */
 #define ABANDON_DELAY_US (5 * G_TIME_SPAN_SECOND)
 #define SESSION_POLL_MS  50
-/* A filter in the background, as with `exec > >(tee log)`, writes its last lines after the exit. */
+/* How long to wait for further output after the command has exited. A filter in the background, as
+ * with `exec > >(tee log)`, writes its last lines only then. */
 #define LINGER_US      (2 * G_TIME_SPAN_SECOND)
 #define LINGER_POLL_MS 5
-/* A supervisor that signals a whole tree of processes may reach the command first. */
+/* How long to delay the callback if the command has died of SIGTERM, SIGINT or SIGHUP. A supervisor
+ * that signals a whole tree of processes may reach the command before this process, and the delay
+ * lets our own signal arrive first. */
 #define STOP_SIGNAL_WAIT_MS 250
 
 struct _HwCliChild
 {
-  guint ref_count; /* one each until the callback has run, the command is reaped, and its input is
-                      written */
+  /* Up to three references, held until the callback has run, until the command is reaped, and until
+   * its input is written. */
+  guint ref_count;
   HwCliChildFunc func; /* NULL once it has run */
   gpointer user_data;  /* borrowed, outlives the callback */
   HwCliSession session;
@@ -71,9 +76,10 @@ struct _HwCliChild
   guint timeout_ms;
   guint timeout;
   guint poll;
-  gint64 term_us;   /* when SIGTERM follows a SIGINT; 0: none is pending */
-  gint64 kill_us;   /* when the session gets SIGKILL; 0: it may outlive the command */
-  gint64 linger_us; /* until when output that is kept is awaited, once the command has exited */
+  gint64 term_us; /* when SIGTERM follows a SIGINT; 0: none is pending */
+  gint64 kill_us; /* when the session gets SIGKILL; 0: it may outlive the command */
+  /* After the command has exited: until when to wait for further output, if output is kept. */
+  gint64 linger_us;
   gboolean has_exited;
   HwCliChildResult result; /* without its texts */
 };
@@ -125,7 +131,8 @@ take_output (HwCliChild *self, const char *bytes, gsize length)
     return;
   (void) fwrite (bytes, 1, length, stdout);
   (void) fflush (stdout);
-  /* One character more than fits into a result, so that the caller notices a cut. */
+  /* Keep one UTF-8 character more than fits into a result, so that the caller notices that the
+   * output was cut. */
   if (self->keeps_ends)
     keep_end (self->output_end, bytes, length, HW_RESULT_BYTES_MAX + 4);
 }
@@ -269,8 +276,9 @@ report (HwCliChild *self)
   func (self, &result, self->user_data);
 }
 
-/* The command's own output is in the pipe by now. A program that it left running may keep the pipe
- * open, and would die of SIGPIPE without a reader. @to: see hw_cli_relay_start(). */
+/* Reads the rest of the command's own output, which is in the pipe by now. A program that the
+ * command left running may keep the pipe open, and would die of SIGPIPE without a reader, so a
+ * relay takes over in that case. @to: see hw_cli_relay_start(). */
 static void
 finish_pipe (HwCliChild *self, GInputStream *stream, TakeFunc take, int to)
 {
@@ -307,7 +315,8 @@ poll_after (HwCliChild *self, guint delay_ms)
   self->poll = g_timeout_add_once (delay_ms, poll_session, self);
 }
 
-/* Makes the command last until its session is empty. That gets SIGKILL after @delay_us at most. */
+/* Delays the callback until the session of the command is empty. Whatever is left of the session
+ * gets SIGKILL after @delay_us at the latest. */
 static void
 end_session (HwCliChild *self, gint64 delay_us)
 {
@@ -409,7 +418,8 @@ on_cancelled (GCancellable *cancellable, gpointer user_data)
   return G_SOURCE_REMOVE;
 }
 
-/* A shell reports the signal that has ended its last program as 128 plus its number. */
+/* Whether the command was ended by SIGTERM, SIGINT or SIGHUP. A shell reports the signal that has
+ * ended its last program as an exit status of 128 plus the signal's number. */
 static gboolean
 tells_of_stop_signal (const HwCliChildResult *result)
 {
@@ -448,7 +458,8 @@ hw_cli_child_set_nice (int wanted)
       return;
 }
 
-/* In memory that parent and child share. */
+/* The data for set_up_child(). It is in memory that parent and child share, so that the child can
+ * return `session`. */
 typedef struct
 {
   pid_t parent;
@@ -458,9 +469,9 @@ typedef struct
   gboolean merges_output;
 } Shared;
 
-/* In a session of its own, the command does not get the Ctrl-C of the terminal, and cannot be
- * stopped for using it. The kernel kills the command if this process dies while it has no
- * watchdog. */
+/* Runs in the child before execve(). The command gets a session of its own, so that it does not get
+ * the Ctrl-C of the terminal, and cannot be stopped for using the terminal. PR_SET_PDEATHSIG makes
+ * the kernel kill the command if this process dies while it has no watchdog. */
 static void
 set_up_child (gpointer user_data)
 {
@@ -473,16 +484,17 @@ set_up_child (gpointer user_data)
   hw_cli_session_enter (&shared->session);
   hw_cli_watchdog_join ();
   prctl (PR_SET_PDEATHSIG, SIGKILL);
-  /* The parent may have died before the line above. */
+  /* The parent may have died before prctl() took effect. */
   if (getppid () != shared->parent)
     _exit (1);
-  /* This comes last, because the parent waits for execve(). */
+  /* Lower the priority last, because the parent is blocked until execve(), and should not wait for
+   * a slow child. */
   if (shared->nice != NULL)
     hw_cli_child_set_nice (*shared->nice);
 }
 
-/* Opens a pseudoterminal like standard output, in the order of pipe(). Nobody types into it, so the
- * end of the command is write-only. */
+/* Opens a pseudoterminal with the size of standard output, and fills @fds like pipe(). Nobody types
+ * into it, so the end that the command gets is write-only. */
 static gboolean
 open_terminal (int fds[2])
 {
@@ -500,7 +512,7 @@ open_terminal (int fds[2])
       fds[0] = -1;
       return FALSE;
     }
-  /* The real terminal converts the line ends. */
+  /* Turn off output processing, because the real terminal converts the line ends. */
   if (tcgetattr (fds[1], &modes) == 0)
     {
       modes.c_oflag &= ~(tcflag_t) OPOST;
@@ -511,9 +523,10 @@ open_terminal (int fds[2])
   return TRUE;
 }
 
-/* A command never inherits a terminal, because its writes would fail once that is closed. With a
- * pseudoterminal instead of a pipe, it keeps its colors and line buffering.
- * @fds: (out): as of pipe(); they stay -1 if standard output is inherited. */
+/* Opens the pipe or pseudoterminal for the standard output of the command. A command never inherits
+ * a terminal, because its writes would fail once that terminal is closed. It gets a pseudoterminal
+ * instead of a pipe, so that it keeps its colors and line buffering. @fds: (out): as from pipe();
+ * they stay -1 if standard output is inherited. */
 static gboolean
 open_output (const HwCliChildOptions *options, int fds[2], GError **error)
 {
@@ -525,7 +538,8 @@ open_output (const HwCliChildOptions *options, int fds[2], GError **error)
   return (!is_kept && open_terminal (fds)) || g_unix_open_pipe (fds, FD_CLOEXEC, error);
 }
 
-/* execve() reports a missing interpreter as if the script were missing. */
+/* Replaces @error with a clearer one if the program exists. execve() reports a missing interpreter
+ * as if the script were missing. */
 static void
 explain_missing (const char *name, GError **error)
 {
@@ -549,8 +563,8 @@ reap (GPid pid)
     continue;
 }
 
-/* Sets the session of @self and its pipes of standard input and standard error. @output_fd,
- * @progress_fd: the ends of the command, or -1. */
+/* Starts the process, and sets the session of @self and its pipes for standard input and standard
+ * error. @output_fd, @progress_fd: the writing ends that the command gets, or -1. */
 static gboolean
 spawn (HwCliChild *self,
        const HwCliChildOptions *options,
@@ -587,10 +601,12 @@ spawn (HwCliChild *self,
   self->session =
     has_started && shared->session.command == 0 ? (HwCliSession){ first, first } : shared->session;
   munmap (shared, sizeof *shared);
-  /* After a failure, GLib has reaped the process that it knows of. */
+  /* hw_cli_session_enter() has made two processes. After a success, reap the one that only created
+   * the session. After a failure, GLib has reaped that one, so reap the other. */
   if (self->session.command != self->session.id)
     reap (has_started ? self->session.id : self->session.command);
-  /* Even a child that has failed may have joined the watchdog, and its id may be used again. */
+  /* Update the watchdog after a failure too. The child may have joined it before failing, and its
+   * id may be reused by an unrelated process. */
   hw_cli_watchdog_set (self->session.id, has_started);
   if (!has_started)
     {
@@ -602,7 +618,8 @@ spawn (HwCliChild *self,
   return TRUE;
 }
 
-/* Closes the end of the command. Returns: (transfer full) (nullable): the other end. */
+/* Closes the writing end, which the command has now. Returns: (transfer full) (nullable): the
+ * reading end. */
 static GInputStream *
 keep_read_end (const int fds[2])
 {

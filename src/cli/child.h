@@ -1,4 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Runs the commands of `handle`, `work` and `run` as child processes: passes their input, collects
+ * their output, and ends their whole session on a timeout or a cancellation. */
 #pragma once
 
 #include "cli/session.h"
@@ -18,19 +20,21 @@ G_BEGIN_DECLS
  */
 typedef struct _HwCliChild HwCliChild;
 
-/* The texts live as long as the callback runs. */
+/* How a command has ended. The strings are valid only during the callback. */
 typedef struct
 {
-  int status;              /* the exit status, or -1 after a signal */
-  int signal;              /* 0 if it exited */
-  gboolean is_late;        /* it was killed for its timeout */
-  const char *failure;     /* a description of the status, the signal or the timeout; NULL for 0 */
-  const char *first_error; /* the first line of standard error as valid UTF-8, or "" */
-  const GString *output;   /* at most one byte more than output_max */
-  gint64 exit_us;          /* monotonic; 0 if it has not exited */
+  int status;       /* the exit status, or -1 after a signal */
+  int signal;       /* 0 if it exited */
+  gboolean is_late; /* it was killed for its timeout */
+  /* A description of the exit status, the signal or the timeout, or NULL after status 0. */
+  const char *failure;
+  const char *first_error;   /* the first line of standard error as valid UTF-8, or "" */
+  const GString *output;     /* at most one byte more than output_max */
+  gint64 exit_us;            /* monotonic; 0 if it has not exited */
   const GString *output_end; /* with `keeps_ends`: the last bytes of standard output */
   const GString *errors_end; /* the last bytes of standard error */
-  /* nullable: it still has processes 5 s after SIGKILL, perhaps even the command */
+  /* Nullable: the session, if it still has processes 5 s after SIGKILL. The command itself may be
+   * one of them. */
   const HwCliSession *survivors;
 } HwCliChildResult;
 
@@ -56,8 +60,10 @@ typedef struct
   gsize output_max;               /* 0: standard output goes to ours */
   gboolean keeps_ends;            /* standard output is read too, and passed through */
   HwCliChildLineFunc on_progress; /* nullable: gets each line that is written to descriptor 3 */
-  GCancellable *cancellable;      /* nullable: the session gets SIGTERM, and later SIGKILL */
-  /* nullable: whether the rest of the session must end too, now that the command has failed */
+  /* Nullable: cancelling it sends SIGTERM to the session, and later SIGKILL. */
+  GCancellable *cancellable;
+  /* Nullable: called after the command has failed. If it returns TRUE, the other processes of the
+   * session must end too: the callback waits for them, and they get SIGKILL after 10 s. */
   HwCliChildCheckFunc awaits_session;
   HwCliChildOutputFunc on_output; /* nullable: gets all output, which is then not passed through */
   const char *folder;             /* nullable, as are the next two */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* All are shell scripts, so that `killall headway` does not reach them. */
+/* All helper processes are shell scripts, so that `killall headway` does not reach them. */
 #include "config.h"
 
 #include "cli/companions.h"
@@ -17,9 +17,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* A line is the whole list of sessions, a plus sign and one more, or a dot for no successor. In
- * /proc/PID/stat, the state, the group and the session are the first, third and fourth field after
- * the name. The search is repeated until the killed processes are gone, for about 5 s. */
+/* The watchdog reads lines until this process ends and so closes the pipe. A line is either the
+ * whole list of session ids, or a plus sign and one id to add, or a dot, which cancels the
+ * successor in the script's arguments.
+ *
+ * It then kills each process group of those sessions. In /proc/PID/stat, the state, the group and
+ * the session are the first, third and fourth field after the name. The search is repeated until
+ * the killed processes are gone, for about 5 s. Finally the script closes the D-Bus connection in
+ * descriptor 3, and runs the successor. */
 #define WATCHDOG                                                                                   \
   "trap '' HUP INT TERM; while read -r line; do "                                                  \
   "case $line in .) set --;; +*) sessions=\"$sessions ${line#+}\";; *) sessions=$line;; esac; "    \
@@ -31,17 +36,20 @@
   "esac; done; [ -z \"$found\" ] || sleep 0.05; done); "                                           \
   "[ $# = 0 ] || { exec 3>&-; trap - HUP INT TERM; sleep 1; exec \"$@\"; }"
 
-/* Descriptor 3 of both is a pipe between them. When the relay ends, the sink takes over, so that
- * the writer gets no SIGPIPE. */
+/* The relay copies the output, and the sink discards it once the relay has ended, so that the
+ * writer never gets SIGPIPE. Descriptor 3 of both is a pipe between them, whose end of file tells
+ * the sink to take over. */
 #define RELAY "trap '' HUP INT; exec cat"
 #define SINK  "trap '' HUP INT; read -r line <&3; exec wc -c"
 
 #define RELAY_FD      3
 #define CONNECTION_FD 3
 #define ALIVE_FD      4
-/* A filter that a job has started may need this long for the last lines of that job. */
+/* How long the exit waits after the start of the last relay. A filter that a job has started may
+ * need this long to write the last lines of that job. */
 #define LINGER_US (2 * G_TIME_SPAN_SECOND)
-/* A watchdog that dies at once must not keep a processor busy. */
+/* The delay before a dead watchdog is replaced, so that one that dies at once does not keep a
+ * processor busy. */
 #define RESTART_MS 100
 
 static GSubprocessLauncher *watchdog_launcher; /* owned */
@@ -49,7 +57,7 @@ static GDBusConnection *watchdog_connection;   /* owned, nullable */
 static char **watchdog_successor;              /* owned, nullable */
 static GSubprocess *watchdog;                  /* owned, nullable */
 static int watchdog_fd = -1;                   /* its standard input */
-static GHashTable *sessions;                   /* owned: the set of their ids */
+static GHashTable *sessions;                   /* owned: the set of watched session ids */
 static int alive[2] = { -1,
                         -1 }; /* a pipe whose writers are the relays that die with this process */
 static gint64 last_relay_us;
@@ -100,7 +108,8 @@ duplicate (int fd)
   return fcntl (fd, F_DUPFD_CLOEXEC, 3);
 }
 
-/* A write fails only if the watchdog has died, and its successor gets the list. */
+/* Sends the list of sessions to the watchdog. Errors are ignored: a write fails only if the
+ * watchdog has died, and its replacement gets the whole list. */
 static void
 send_sessions (void)
 {
@@ -217,7 +226,8 @@ hw_cli_watchdog_set (GPid session, gboolean is_watched)
   send_sessions ();
 }
 
-/* @link: (transfer full). @to: -1 for none. */
+/* Starts @script with the pipe @from as its input. @to: its output, or -1 for none. @link:
+ * (transfer full): its end of the pipe between relay and sink. */
 static void
 start_reader (const char *script, const char *name, gboolean outlives, int from, int to, int link)
 {
@@ -234,7 +244,8 @@ start_reader (const char *script, const char *name, gboolean outlives, int from,
   reader = spawn (launcher, script, name, NULL, outlives);
 }
 
-/* Whoever reads the other end of @fd may wait for it to be closed, as `$(...)` does. */
+/* Whether @fd is a pipe or a socket, whose reader may wait until it is closed, as `$(...)` does. A
+ * relay must not keep such a descriptor open after this process has ended. */
 static gboolean
 is_awaited (int fd)
 {

@@ -17,7 +17,8 @@
 
 #define FILE_BYTES_MAX (64L * HW_CLI_ID_RANGES_MAX)
 
-/* Renaming over a symbolic link would replace the link instead of its target. */
+/* Resolves symbolic links, because renaming over a link would replace the link instead of its
+ * target. */
 static char *
 resolve (const char *path)
 {
@@ -54,7 +55,8 @@ lock_file (const char *path)
       if (fd < 0)
         return -1;
       failure = flock (fd, LOCK_EX | LOCK_NB) != 0 || fstat (fd, &status) != 0 ? errno : 0;
-      /* The previous holder may have removed the file after it was opened here. */
+      /* The previous holder may have removed the file after it was opened here. Then this lock
+       * excludes nobody, so try again. */
       if (failure == 0 && status.st_nlink > 0)
         return fd;
       close (fd);

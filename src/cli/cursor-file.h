@@ -5,10 +5,12 @@
 
 G_BEGIN_DECLS
 
-/* The file in which `headway log` keeps its position between runs. Any further lines have the
- * ids above that position which it has printed. */
+/* Locks, reads and writes the file in which `headway log` keeps its position between runs. The
+ * first line is the position. Any further lines are ranges of ids above that position that were
+ * printed already. */
 
-/* Keeps a second run from printing the same events, as long as it lives. */
+/* A lock on a cursor file, which keeps a second run from printing the same events. It is held until
+ * it is freed. */
 typedef struct _HwCliCursorLock HwCliCursorLock;
 
 /* Returns: (nullable): NULL if another process has the lock, or @path cannot be a cursor file. */
@@ -21,7 +23,8 @@ gboolean hw_cli_cursor_file_load (const char *path,
                                   char **position,
                                   HwCliIdRanges *ahead,
                                   GError **error);
-/* Replaces the file atomically, after standard output has reached the disk if it is a file. */
+/* Replaces the file atomically. If standard output is a file, it is synced first, so that the saved
+ * position is never ahead of the output on the disk. */
 gboolean hw_cli_cursor_file_save (const char *path, const char *text, GError **error);
 
 G_END_DECLS

@@ -10,8 +10,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* Returns: (transfer full) (nullable). Without XDG_RUNTIME_DIR, headwayd uses the cache directory,
- * which g_get_user_runtime_dir() would create. */
+/* Returns: (transfer full) (nullable): the path of the HTTP socket of the user's headwayd. Without
+ * XDG_RUNTIME_DIR, headwayd puts it in the cache directory. g_get_user_runtime_dir() has the same
+ * fallback, but is not used, because it would create that directory. */
 static char *
 find_socket (const char *runtime_dir)
 {
@@ -67,8 +68,9 @@ has_owner (const char *message_bus)
   return reply != NULL;
 }
 
-/* Whether a headwayd serves @socket_path, and a call on @message_bus would start a second one. One
- * that stops gives up its mark before its name. */
+/* Whether a headwayd serves @socket_path but is not on @message_bus, so that a call there would
+ * start a second headwayd. The mark of the socket is checked again at the end, because the name may
+ * have no owner only because headwayd is stopping, and it gives up its mark before its name. */
 static gboolean
 runs_elsewhere (const char *socket_path, const char *message_bus)
 {
@@ -77,9 +79,9 @@ runs_elsewhere (const char *socket_path, const char *message_bus)
          hw_serving_is_marked (socket_path, NULL);
 }
 
-/* Any message bus but the one at @users_bus may be the private one of a test, whose commands must
- * not reach the user's real buses. The addresses `disabled:` and `autolaunch:` name no message bus.
- */
+/* Whether @address names a message bus other than the one at @users_bus. That may be the private
+ * message bus of a test, whose commands must not reach the user's real buses. The addresses
+ * `disabled:` and `autolaunch:` name no message bus. */
 static gboolean
 is_private (const char *address, const char *users_bus)
 {
@@ -87,7 +89,8 @@ is_private (const char *address, const char *users_bus)
          !g_str_has_prefix (address, "autolaunch:") && !is_address_of (address, users_bus);
 }
 
-/* cron and ssh start a command without the variables of the user's session. */
+/* This search is needed because cron and ssh start a command without the variables of the user's
+ * session. */
 void
 hw_cli_find_session (HwCli *cli, gboolean needs_dbus)
 {

@@ -6,7 +6,8 @@
 
 G_BEGIN_DECLS
 
-/* Looks for the user's message bus or socket unless an address is known, and sets `missing_bus`. */
+/* Looks for the user's message bus, or for the socket of headwayd, unless an address is known. If
+ * neither is found, sets `cli->missing_bus` to the path where the message bus was expected. */
 void hw_cli_find_session (HwCli *cli, gboolean needs_dbus);
 
 G_END_DECLS

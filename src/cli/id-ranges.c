@@ -13,7 +13,7 @@ typedef struct
 
 struct _HwCliIdRanges
 {
-  GArray *ranges; /* Range (owned), rising */
+  GArray *ranges; /* of Range, in ascending order */
 };
 
 HwCliIdRanges *
@@ -38,7 +38,7 @@ get_range (const HwCliIdRanges *self, guint place)
   return &g_array_index (self->ranges, Range, place);
 }
 
-/* The place of the first range that does not end below @id. */
+/* Returns the index of the first range that does not end below @id. */
 static guint
 find (const HwCliIdRanges *self, guint64 id)
 {

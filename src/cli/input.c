@@ -40,7 +40,8 @@ hw_cli_input_split_at_cr (HwCliLinePlace *place, char *piece, gsize length)
   return n_kept;
 }
 
-/* A NUL follows the CR in UTF-16, which gets an error of its own. */
+/* Whether a CR that is followed by @next is bare. A NUL does not count, because it follows the CR
+ * in UTF-16, which gets an error of its own. */
 static gboolean
 leaves_cr_bare (char next)
 {
@@ -114,7 +115,8 @@ hw_cli_input_check_json (HwJsonSlice text, guint64 line, gboolean is_envelope, G
       /* The documented limit is that of the data, without the envelope around it. */
       g_string_replace (message, limit, G_STRINGIFY (HW_JSON_DEPTH_MAX) " levels", 1);
     }
-  /* The hint below is translated, and also covers input that is no JSON at all. */
+  /* Remove the validator's hint about UTF-8. The hint below replaces it, because it is translated,
+   * and also covers input that is not JSON at all. */
   g_string_replace (message, HW_JSON_UTF8_HINT, "", 1);
   if (!g_utf8_validate_len (text.text, text.length, NULL))
     g_string_append_printf (
@@ -252,7 +254,7 @@ set_copied_from (HeadwayEvent *event, const char *principal)
 
   if (old == NULL || g_str_equal (old, "null"))
     old = "{}";
-  /* headwayd reports a _meta that is not an object. */
+  /* Leave a `_meta` that is not an object as it is, so that headwayd reports the error. */
   if (*old != '{' || !hw_json_slice_iter_init (&iter, hw_json_slice_of (old)))
     return;
   while (hw_json_slice_iter_next (&iter, &name, &value))
@@ -264,7 +266,8 @@ set_copied_from (HeadwayEvent *event, const char *principal)
   headway_event_set_meta (event, g_string_append_c (meta, '}')->str);
 }
 
-/* The data of each notice has one of these members, with this value unless it is NULL. */
+/* The forms of the data of each type of notice. A form has `member`, with `value` unless that is
+ * NULL. */
 static const struct
 {
   const char *type;
@@ -302,8 +305,8 @@ has_form (HwJsonSlice data, const char *member, const char *expected)
          (expected == NULL || hw_json_slice_is (value, expected));
 }
 
-/* Whether headwayd has put its timestamp on @envelope, and no id. Only the final event of a bus has
- * both. */
+/* Whether @envelope has the timestamp of headwayd but no id, as a notice does. The exception is
+ * `session_closed`, the final event of a bus, which has both. */
 static gboolean
 has_notice_stamp (HwJsonSlice envelope, const char *type)
 {
@@ -315,8 +318,9 @@ has_notice_stamp (HwJsonSlice envelope, const char *type)
          hw_json_slice_get_member (meta, "serverTimestamp", &value);
 }
 
-/* The type proves nothing, because users call their own events "position" or "closed" too. A filter
- * in the pipe may have removed `_meta`, so a notice without a topic is also known by its data. */
+/* Whether @envelope is a notice. The type alone proves nothing, because users call their own events
+ * "position" or "closed" too. A filter in the pipe may have removed `_meta`, so an envelope without
+ * a topic also counts as a notice if its data has the form of one. */
 static gboolean
 is_notice (HwJsonSlice envelope, const char *type)
 {
@@ -381,7 +385,7 @@ hw_cli_input_get_copied_ttl_ms (HeadwayEvent *event)
   HwJsonSlice timestamp;
   guint64 ttl_ms;
 
-  /* The data null removes a value. */
+  /* An event with the data null removes a retained value, so it needs no time to live. */
   if (!headway_event_get_retain (event) || headway_event_get_ttl_ms (event) != 0 || meta == NULL ||
       g_strcmp0 (headway_event_get_data (event), "null") == 0 ||
       !hw_json_slice_get_member (hw_json_slice_of (meta), "serverTimestamp", &timestamp))

@@ -7,9 +7,9 @@
 
 G_BEGIN_DECLS
 
-/* Text and JSON as `headway pub` gets them from people and other programs. */
+/* Splits, checks and converts the text and JSON that `headway pub` reads from standard input. */
 
-/* Where the last piece of the input has ended. */
+/* Where in a line the previous piece of the input ended. */
 typedef enum
 {
   HW_CLI_AT_LINE_START,
@@ -20,7 +20,8 @@ typedef enum
 /* Turns each CR that ends some text into an LF, without waiting for the next byte. CRLF stays one
  * line end, and a CR at the start of a line is dropped. Returns: the new length of @piece. */
 gsize hw_cli_input_split_at_cr (HwCliLinePlace *place, char *piece, gsize length);
-/* Whether @piece shows that a CR is not part of a CRLF. @length: at least 1. */
+/* Whether the input has a CR that is not part of a CRLF, as far as @piece shows. @length: at least
+ * 1. */
 gboolean hw_cli_input_has_bare_cr (HwCliLinePlace *place, const char *piece, gsize length);
 
 /**
@@ -52,7 +53,7 @@ typedef struct
   gint64 depth;
 } HwCliJsonJoiner;
 
-/* Adds @line, which has the @number. The value is complete if @n_lines is 0 afterwards. */
+/* Adds @line, whose line number is @number. The value is complete if `n_lines` is 0 afterwards. */
 gboolean hw_cli_json_joiner_add (HwCliJsonJoiner *self,
                                  HwJsonSlice line,
                                  guint64 number,
@@ -64,8 +65,8 @@ gboolean hw_cli_json_joiner_finish (HwCliJsonJoiner *self, GError **error);
  * may assign a reserved principal, so such a principal moves to `_meta.copiedFrom`. */
 HeadwayEvent *hw_cli_input_parse_event (const char *json, HeadwayEvent *defaults, GError **error);
 
-/* Returns: the time to live that headwayd has noted in `_meta` of the retained @event; 0 if there
- * is none, or if @event has its own. */
+/* Returns: the time to live that headwayd noted in the `_meta` of the retained @event when it was
+ * first published. 0 if there is none, or if @event sets a time to live itself. */
 guint64 hw_cli_input_get_copied_ttl_ms (HeadwayEvent *event);
 
 /* Whether @json is a notice that `sub --json` printed, which cannot be published. Reports it on

@@ -13,7 +13,8 @@
 /* The maximum number of events that are read for the hint about a pattern. */
 #define COUNTED_MAX 1000
 
-/* A saved position replaces the other start options, which would skip events of later runs. */
+/* Loads the cursor file, if there is one. A saved position replaces the other start options,
+ * because options such as --last would make later runs skip events. */
 static gboolean
 load_cursor (HwCliReadOptions *options, HwCliIdRanges *ahead, GError **error)
 {
@@ -66,8 +67,9 @@ mention_reserve (HwCli *cli, const char *bus)
       _ ("it has kept some older events of quiet publishers; add --fair to read them all"));
 }
 
-/* Reads the same range again without the filter. Ids would not do for the count, because they have
- * gaps, and include events that the caller may not read. */
+/* Tells the user how many events the filter has excluded, by reading the same range again without
+ * it. The count cannot be computed from ids, because they have gaps, and include events that the
+ * caller may not read. */
 static void
 explain_no_match (HwCli *cli, const HwCliReadOptions *options)
 {
@@ -127,7 +129,7 @@ run (HwCli *cli, gpointer user_data)
   subscription =
     g_object_new (HEADWAY_TYPE_SUBSCRIPTION, HW_CLI_READ_PROPERTIES (cli, options), NULL);
   status = hw_cli_read (subscription, options, &n_printed);
-  /* With a cursor file, a run without events is normal. */
+  /* Explain an empty result, except with a cursor file, where a run without events is normal. */
   if (status == HW_CLI_EXIT_OK && n_printed == 0 && has_filter && !options->follow &&
       options->cursor_file == NULL && isatty (STDERR_FILENO))
     explain_no_match (cli, options);

@@ -18,7 +18,8 @@
 
 #define SAVE_INTERVAL_MS 1000
 
-/* A position that can be saved once the output up to it has been read. */
+/* A position, and the length of the output up to it. The position can be saved once that much
+ * output has been read. */
 typedef struct
 {
   char *position; /* owned, nullable: as the cursor file has it */
@@ -31,18 +32,22 @@ typedef struct
   HeadwaySubscription *subscription; /* borrowed, outlives self */
   HwCliOutput *output;               /* owned */
   HwCliFormat format;
-  Mark printed;    /* after the events in the output buffer */
-  Mark written;    /* after the events that have left the buffer */
-  Mark candidate;  /* an earlier one of these, which the reader of a pipe reaches first */
-  guint64 n_bytes; /* printed in all */
+  Mark printed; /* after the events in the output buffer */
+  Mark written; /* after the events that have left the buffer */
+  /* An earlier value of `written`, which the reader of a pipe reaches first. It is kept so that a
+   * position gets saved even if that reader never catches up. */
+  Mark candidate;
+  guint64 n_bytes; /* the total length of the output */
   guint64 n_printed;
   gboolean was_open;
   gboolean was_live;
   gboolean has_resumed;
-  gboolean is_idle;        /* all events that were taken from the subscription are written */
-  char *saved;             /* owned, nullable: the position that this run has saved last */
-  gboolean is_waiting;     /* the user has been told that the connection is lost */
-  gboolean is_replay_read; /* the output buffer has no replayed events after those in it */
+  gboolean is_idle;    /* all events that were taken from the subscription are written */
+  char *saved;         /* owned, nullable: the position that this run has saved last */
+  gboolean is_waiting; /* the user has been told that the connection is lost */
+  /* The end of the replay has been received, although its events may still be in the output
+   * buffer. */
+  gboolean is_replay_read;
   gboolean is_replay_written;
   gboolean has_lost;
   int status; /* -1 until the command exits */
@@ -173,7 +178,8 @@ note_printed (Reader *self)
   move_mark (&self->printed, &(Mark){ g_string_free (text, FALSE), self->n_bytes });
 }
 
-/* Returns: FALSE if an earlier run has printed @event. The subscription knows only this run. */
+/* Adds @event to the ids in the cursor file. Returns: FALSE if an earlier run has printed it, which
+ * the subscription cannot know. */
 static gboolean
 note_event (Reader *self, HeadwayEvent *event)
 {
@@ -195,7 +201,8 @@ has_been_read (Reader *self, const Mark *mark)
          mark->n_bytes + hw_cli_output_count_unread (self->output) <= self->written.n_bytes;
 }
 
-/* Events in a pipe are lost if its reader fails, so they do not count as delivered yet. */
+/* Saves the latest position whose output has been read. Events that are still in a pipe are lost if
+ * its reader fails, so they do not count as delivered yet. */
 static gboolean
 save_position (gpointer user_data)
 {
@@ -218,8 +225,8 @@ save_position (gpointer user_data)
   return G_SOURCE_CONTINUE;
 }
 
-/* The position also moves while nothing is printed. The first one is saved at once, because a run
- * without it would start anew. */
+/* Follows the position when it moves while nothing is printed. The first position is saved at once,
+ * because the next run would otherwise choose its start anew. */
 static void
 on_position (Reader *self)
 {
@@ -267,11 +274,12 @@ print_notice (Reader *self, HeadwayEvent *notice)
   g_autofree char *text = NULL;
   gboolean is_loss = g_str_equal (type, "gap") || g_str_equal (type, "state_resync_required");
 
-  /* The ids that follow belong to other events. */
+  /* After an unknown position, the same ids may stand for other events, so forget which ids were
+   * printed. */
   if (self->options->ahead != NULL && g_strcmp0 (reason, "unknown_position") == 0)
     hw_cli_id_ranges_forget_up_to (self->options->ahead, HW_ID_MAX);
   /* The gap of an old crash or restore stays in the log. It hides nothing that is stored, so it
-   * matters only to a reader that continues from a position. */
+   * counts as a loss only if this reader continues from a position or has been live. */
   if (is_loss &&
       (g_strcmp0 (reason, "restart") != 0 || has_position (self->options) || self->was_live))
     self->has_lost = TRUE;
@@ -287,7 +295,8 @@ print_notice (Reader *self, HeadwayEvent *notice)
     text = hw_cli_printer_describe_notice (notice);
   if (text != NULL)
     hw_cli_say ("%s", text);
-  /* The messages of a reconnect would suggest that the bus exists now. */
+  /* Say again that the bus is missing, if it is, because the messages of a reconnect would suggest
+   * that it exists now. */
   if (self->has_resumed && g_str_equal (type, "replay_complete"))
     on_awaited (self);
   if (g_str_equal (type, "client_evicted") || g_strcmp0 (reason, "dead") == 0)
@@ -302,7 +311,8 @@ print (Reader *self, HeadwayEvent *event)
     print_notice (self, event);
   else if (!note_event (self, event))
     return;
-  /* Without its type, the final event of a bus would look like published data. */
+  /* If only the data is printed, skip the final event of a bus. Without its type it would look like
+   * published data. */
   else if (!self->format.data ||
            !g_str_equal (headway_event_get_event_type (event), "session_closed"))
     {
@@ -325,7 +335,8 @@ on_written (int error_number, gpointer user_data)
   if (error_number != 0 && (error_number != EPIPE || self->options->cursor_file != NULL))
     {
       hw_cli_say (_ ("cannot write to standard output: %s"), g_strerror (error_number));
-      /* A reader that has exited may not have processed what it was sent. */
+      /* Save no further position, because a reader that has exited may not have processed what it
+       * was sent. */
       if (error_number == EPIPE)
         forget_marks (self);
       quit (self, HW_CLI_EXIT_FAILED);
@@ -409,7 +420,8 @@ on_signal (gpointer user_data)
   return G_SOURCE_CONTINUE;
 }
 
-/* A read that ends by itself dies of a signal as usual, since status 0 would mean "complete". */
+/* Only for a read that follows live events. A read that ends by itself does not catch signals,
+ * because its status 0 would claim that the output is complete. */
 static void
 watch_for_exit (Reader *self)
 {

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* The loop that reads and prints events, which `headway sub` and `headway log` share. */
 #pragma once
 
 #include "cli/cli.h"

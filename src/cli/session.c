@@ -23,8 +23,9 @@ fork_sibling (void)
 #endif
 }
 
-/* setpgid() fails for the leader of a session, so the command must be another process. Where the
- * second one cannot be made, as under qemu-user, the command leads the session itself. */
+/* The command must not lead the session, because setpgid() fails for a session leader. So this
+ * process creates the session, forks the process for the command, and exits. Where that fork is not
+ * possible, as under qemu-user, the command leads the session itself. */
 void
 hw_cli_session_enter (HwCliSession *self)
 {
@@ -54,8 +55,9 @@ is_running (const char *pid)
   return name_end != NULL && !g_str_has_prefix (name_end, ") Z");
 }
 
-/* A signal to a group, unlike one to each member, also reaches a process that is being forked.
- * The command's group is first, or a script could see one of its programs end and go on. */
+/* This signals process groups instead of single processes, because a signal to a group also reaches
+ * a process that is being forked. The command's own group is signalled first, because a script
+ * could otherwise see one of its programs end, and go on to the next. */
 gboolean
 hw_cli_session_signal (const HwCliSession *self, int number)
 {

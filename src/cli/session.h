@@ -1,15 +1,19 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Puts a command into a Unix session of its own, and signals all processes of that session. */
 #pragma once
 
 #include <glib.h>
 
 G_BEGIN_DECLS
 
-/* The processes of one command. Programs such as timeout(1) and shells with job control make
- * process groups of their own, but stay in the session. */
+/* The processes of one command. They are tracked by their session, because programs such as
+ * timeout(1) and shells with job control make process groups of their own, but stay in the
+ * session. */
 typedef struct
 {
-  GPid id;      /* of a process that has only made the session; rarely that of the command */
+  /* The id of the session. It is the pid of a process that only created the session, or rarely that
+   * of the command. */
+  GPid id;
   GPid command; /* the leader of the first process group */
 } HwCliSession;
 

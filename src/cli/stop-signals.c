@@ -5,14 +5,16 @@
 
 #include <signal.h>
 
-/* Launchers such as npm and timeout(1) pass on a signal that has also reached their child. */
+/* Signals within this time count as one. Launchers such as npm and timeout(1) pass on a signal that
+ * has also reached their child directly. */
 #define REPEAT_US (500 * G_TIME_SPAN_MILLISECOND)
 
 static int n_received; /* atomic, as is the next */
 static int is_watched;
 static int n_reported;
 
-/* A closed terminal sends SIGHUP twice, and systemd may send it together with SIGTERM. */
+/* A SIGHUP after the first signal always counts as a duplicate, because a closed terminal sends it
+ * twice, and systemd may send it together with SIGTERM. */
 gboolean
 hw_cli_signal_is_repeat (int number)
 {
