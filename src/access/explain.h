@@ -1,4 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Explains in words why the access rules allow or deny something, for Manager.Explain() and `GET
+ * /access`. */
 #pragma once
 
 #include "access/tokens.h"

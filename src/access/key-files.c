@@ -13,7 +13,8 @@
 #define KEY_FILE      "ticket-key"
 #define PAGE_KEY_FILE "page-key"
 
-/* TRUE in case of doubt. */
+/* Also returns TRUE if either file cannot be examined, so that the caller does not delete a key
+ * that may still be in use. */
 static gboolean
 is_same_file (const char *path, const char *other_path)
 {
@@ -23,14 +24,17 @@ is_same_file (const char *path, const char *other_path)
          (one.st_dev == other.st_dev && one.st_ino == other.st_ino);
 }
 
-/* @initial: (nullable). Returns: (transfer full) (nullable). */
+/* Reads the key in @path. A missing file is created with @initial, (nullable), or else with a new
+ * key. If a new key cannot be stored because the disk is full, it is used without a file. Returns:
+ * (transfer full) (nullable). */
 static char *
 ensure_key (const char *path, const char *initial, GError **error)
 {
   g_autofree char *folder = g_path_get_dirname (path);
   char *key = hw_secret_ensure (path, initial, error);
 
-  /* GLib has no error code for a quota, so a full disk is inferred. */
+  /* GLib has no error code for an exceeded disk quota. So the disk is taken to be full if the file
+   * is still missing although its folder is writable. */
   if (key != NULL || initial != NULL || access (path, F_OK) == 0 || errno != ENOENT ||
       access (folder, W_OK) < 0)
     return key;
@@ -49,8 +53,9 @@ hw_key_files_read (HwTokens *tokens,
 {
   g_autofree char *path = g_build_filename (state_dir, KEY_FILE, NULL);
   g_autofree char *page_path = g_build_filename (runtime_dir, PAGE_KEY_FILE, NULL);
-  /* Version 0.1 signs both kinds with this one. Both keys start from it, so that an upgrade ends no
-   * ticket. It is then removed, so that deleting a key does not bring the old one back. */
+  /* Version 0.1 signs both kinds of tickets with the key in this file. Both keys start as copies of
+   * it, so that tickets stay valid across an upgrade. The file is then removed, so that deleting
+   * one of the new files does not bring the old key back. */
   g_autofree char *old_path = g_build_filename (runtime_dir, KEY_FILE, NULL);
   g_autofree char *old = hw_secret_read (old_path, NULL);
   g_autofree char *key =

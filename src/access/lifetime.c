@@ -8,7 +8,8 @@
 
 #define LIFETIME_DAYS_MAX 36500
 
-/* An expiry that is nearer than two ticks gets a timer. Those within one step share it. */
+/* The periodic check of tokens is too coarse for an expiry that is less than SOON_US away, so a
+ * timer then checks every STEP_MS. One such timer serves all expiries of its owner. */
 #define SOON_US (2 * G_USEC_PER_SEC)
 #define STEP_MS 100
 

@@ -5,12 +5,13 @@
 
 G_BEGIN_DECLS
 
-/* How long tokens and tickets last, and when their expiry needs a timer. */
+/* Parses the lifetimes of tokens and tickets, and notices when they expire. */
 
 /* An empty @text leaves @lifetime_us as it is. Errors: INVALID_OPTION. */
 gboolean hw_lifetime_parse (const char *text, gint64 *lifetime_us, GError **error);
-/* Returns whether the expiry has come. If it is near and *@timer_id is 0, this starts a timer for
- * @on_timer, which has to reset the id and ask again. @expires_us: since 1970; 0: never. */
+/* Returns whether the time @expires_us has come, which is in microseconds since 1970, or 0 for
+ * never. If that time is near and *@timer_id is 0, this starts a timer that calls @on_timer. The
+ * callback must reset *@timer_id to 0 and call this function again. */
 gboolean hw_lifetime_watch (gint64 expires_us,
                             guint *timer_id,
                             GSourceOnceFunc on_timer,

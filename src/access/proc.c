@@ -21,7 +21,7 @@
 /* Bytes that the name of a program keeps in a principal. */
 #define NAME_BYTES G_CSET_A_2_Z G_CSET_a_2_z G_CSET_DIGITS "._:@-"
 
-/* @is_whole: (out). */
+/* Reads at most @max bytes. @is_whole: (out): whether the end of the file was reached. */
 static GString *
 read_file (int directory, const char *name, gsize max, gboolean *is_whole)
 {
@@ -104,7 +104,8 @@ hw_proc_read_cgroup (int directory)
     {
       const char *controllers = strchr (lines[i], ':');
 
-      /* A container tool may have mounted this hierarchy although systemd does not use it. */
+      /* A container tool may have mounted the cgroup v1 hierarchy `name=systemd` although systemd
+       * does not use it. So that hierarchy is ignored if the process is at its root. */
       if (controllers != NULL && g_str_has_prefix (controllers, ":name=systemd:") &&
           !g_str_equal (controllers, ":name=systemd:/"))
         return g_strdup (controllers + strlen (":name=systemd:"));

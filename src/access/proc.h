@@ -21,7 +21,7 @@ GString *hw_proc_read_whole_file (int directory, const char *name);
  * nothing about a process. */
 gboolean hw_proc_is_hidden (int error);
 
-/* Returns: (transfer full) (nullable): the fields of /proc/PID/stat after the name. */
+/* Returns: (transfer full) (nullable): the fields of /proc/PID/stat after the program's name. */
 char **hw_proc_read_stat (int directory);
 
 /* Returns: (transfer full): with other bytes than a principal may have as `_`. */
@@ -31,14 +31,15 @@ char *hw_proc_make_name (const char *kind, const char *name);
  * cannot be read although nothing hides it. */
 char *hw_proc_read_cgroup (int directory);
 
-/* Whether a step of that path is a unit that has processes. */
+/* Whether @step, a component of a cgroup path, is a systemd unit that can contain processes. */
 gboolean hw_proc_is_unit (const char *step);
 
 /* Returns: (transfer full) (nullable): the path behind a link such as `exe`. */
 char *hw_proc_read_link (int directory, const char *name);
 
-/* Returns: (transfer full) (nullable): the value that the process was started with, cut to about
- * PATH_MAX bytes; NULL if it is unset, empty or unreadable. */
+/* Reads the environment variable @name. Returns: (transfer full) (nullable): the value that the
+ * process was started with, cut to about PATH_MAX bytes; NULL if it is unset, empty or
+ * unreadable. */
 char *hw_proc_read_variable (int directory, const char *name);
 
 G_END_DECLS

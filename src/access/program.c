@@ -10,7 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Parents that are looked at to find the program behind `headway`. */
+/* The most ancestors that are examined to find the program that runs `headway`. */
 #define ANCESTORS_MAX 32
 
 /* --- Interpreters ---------------------------------------------------------------------------- */
@@ -129,7 +129,8 @@ read_arguments (int directory)
   return g_strv_builder_end (arguments);
 }
 
-/* Returns: (transfer full): the name in a first @argument, (nullable). */
+/* Returns: (transfer full): the base name of the command in @argument, (nullable), which is the
+ * argv[0] of a process. */
 static char *
 dup_command_name (const char *argument)
 {
@@ -153,8 +154,10 @@ program_clear (Program *self)
 
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (Program, program_clear)
 
-/* @script is relative to the folder where the process started, which Linux does not record. The
- * process may have left it, and PWD is right only if a shell has set it, so both are tried. */
+/* Returns the name and the file of the @script that a process runs. @script is relative to the
+ * folder where the process started, which Linux does not record. The process may have changed its
+ * working directory since, and PWD is right only if a shell has set it, so both folders are tried.
+ * If they lead to different files, the file remains unknown. */
 static Program
 read_script (int directory, const char *script)
 {
@@ -202,8 +205,8 @@ read_program (int directory)
 
 /* --- The program behind the command ---------------------------------------------------------- */
 
-/* Whether a process only runs the command that it was given. Its first argument counts, because
- * BusyBox and uutils have one file for all their commands. */
+/* Whether a process only runs the command that it was given. This examines argv[0] instead of the
+ * executable, because BusyBox and uutils have one executable for all their commands. */
 static gboolean
 is_wrapper (int directory)
 {
@@ -217,7 +220,7 @@ is_wrapper (int directory)
   return g_strv_contains (wrappers, name);
 }
 
-/* Returns: the directory of the parent of a process, or -1. */
+/* Returns: a descriptor for the directory in `/proc` of the parent of a process, or -1. */
 static int
 open_parent (int directory)
 {
@@ -243,8 +246,9 @@ is_shell (const char *argument)
   return FALSE;
 }
 
-/* Whether a process is a shell with `-c`. Such a shell may replace itself with its last command, so
- * all its commands have one name only if it does not count. */
+/* Whether a process is a shell with `-c`. Such a shell may replace itself with its last command,
+ * which then has another parent than the earlier commands. The caller skips these shells, so that
+ * all the commands get the same name. */
 static gboolean
 is_command_shell (int directory)
 {
@@ -270,7 +274,8 @@ is_command_shell (int directory)
   return FALSE;
 }
 
-/* Whether a process runs program text for a wrapper, as in `xargs perl -e`. */
+/* Whether a process is an interpreter that a wrapper has started with the program text in an
+ * argument, as in `xargs perl -e`. */
 static gboolean
 is_code_of_wrapper (int directory)
 {
@@ -291,7 +296,8 @@ is_code_of_wrapper (int directory)
   return is_wrapped;
 }
 
-/* Returns: the directory of the nearest ancestor that does more than pass a command on, or -1. */
+/* Returns: a descriptor for the directory in `/proc` of the nearest ancestor that does more than
+ * pass a command on, or -1. */
 static int
 open_runner (int directory)
 {
@@ -309,8 +315,9 @@ open_runner (int directory)
   return fd;
 }
 
-/* Whether a process starts commands for a person. Such a one belongs to root, so only its title can
- * be read, such as `sshd: alice@pts/3` or `/usr/sbin/CRON`. */
+/* Whether a process is a daemon that starts commands for a person, such as sshd or cron. These
+ * daemons belong to root, so their executable is hidden and only their title can be read, such as
+ * `sshd: alice@pts/3` or `/usr/sbin/CRON`. */
 static gboolean
 is_launcher (int directory)
 {
@@ -335,7 +342,7 @@ is_user_manager (int directory)
          g_strv_contains ((const char *const *) arguments, "--user");
 }
 
-/* Returns: (transfer full) (nullable): the innermost unit of a process. */
+/* Returns: (transfer full) (nullable): the innermost systemd unit that contains a process. */
 static char *
 read_user_unit (int directory)
 {
@@ -343,7 +350,8 @@ read_user_unit (int directory)
   g_auto (GStrv) steps = g_strsplit (path != NULL ? path : "", "/", -1);
   const char *unit = NULL;
 
-  /* systemd puts `_` before a name that could be a file of the kernel, such as `cpu.service`. */
+  /* systemd puts `_` before a unit name that could collide with a file of the kernel in the cgroup
+   * tree, such as `cpu.service`. */
   for (guint i = 0; steps[i] != NULL; i++)
     if (hw_proc_is_unit (steps[i]))
       unit = steps[i] + (*steps[i] == '_');
@@ -366,7 +374,8 @@ read_runner (int directory)
   return runner;
 }
 
-/* Names in other scripts must stay distinct, so their bytes are spelled out. */
+/* Makes a principal name from the @value of HEADWAY_PROGRAM. Bytes outside ASCII are written in
+ * hexadecimal, because replacing each with `_` would make different non-Latin names equal. */
 static char *
 make_chosen_name (const char *value)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* The `prog:` name of a process, by the rules in docs/reference/access.md. */
+/* Determines the `prog:` name of a process, by the rules in docs/reference/access.md. */
 #pragma once
 
 #include <glib.h>

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* A caller's folder can be on a mount that never answers. Each search therefore has a thread that
- * can be left behind, and none begins while one is overdue, so that threads do not pile up. */
+/* A caller's folder can be on a mount that never answers. Each search therefore runs in its own
+ * thread, which is abandoned after this time. No search begins while an abandoned thread is still
+ * running, so that threads do not pile up. */
 #include "config.h"
 
 #include "access/script.h"
@@ -9,7 +10,8 @@
 
 #define PATIENCE_US (2 * G_TIME_SPAN_SECOND)
 
-/* An atomic GRcBox, which the searching and the waiting thread hold. */
+/* One search. It is an atomic GRcBox, to which the searching and the waiting thread each hold a
+ * reference. */
 typedef struct
 {
   char *stem;          /* owned */
@@ -17,7 +19,7 @@ typedef struct
   gboolean is_overdue;
 } Search;
 
-static int n_overdue; /* atomic */
+static int n_overdue; /* atomic: the abandoned searches that are still running */
 
 static void
 search_clear (gpointer data)
@@ -51,7 +53,8 @@ search_run (gpointer data)
   return NULL;
 }
 
-/* Returns: (transfer full) (nullable). */
+/* Returns: (transfer full) (nullable): the real path of the file that @stem stands for; NULL if
+ * there is none, or if the search takes too long. */
 static char *
 search_in_thread (const char *stem)
 {

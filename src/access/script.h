@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Finds the file of the script that an interpreter runs, which helps to identify a caller. */
 #pragma once
 
 #include <glib.h>

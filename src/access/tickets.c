@@ -16,7 +16,8 @@
 /* Proxies refuse request lines of more than 8 KiB. */
 #define TICKET_LENGTH_MAX  4096
 #define TICKET_LIFETIME_US (12 * G_TIME_SPAN_HOUR)
-/* A user's ticket keeps the groups that the user had, and administrators cannot list it. */
+/* The longest lifetime of a ticket that a user creates without a token. It is short because such a
+ * ticket keeps the Unix groups that the user had, and administrators cannot list it. */
 #define USER_TICKET_DAYS_MAX 7
 
 /* Expiry, bus, topics, origin, names of the maker; no names where the token itself has made it. */
@@ -36,9 +37,9 @@ struct _HwTickets
 {
   HwEngine *engine;    /* borrowed, outlives self */
   char *key;           /* owned: signs tickets, together with the digest of their token */
-  char *page_key;      /* owned: the same for the tickets of the live page */
+  char *page_key;      /* owned: like `key`, but signs the tickets of the live page */
   GHashTable *tickets; /* owned: digest of the text (owned) → Ticket (owned), while in use */
-  HwTimers expiries;   /* of `tickets`, in microseconds since 1970 */
+  HwTimers expiries;   /* the expiry times of `tickets`, in microseconds since 1970 */
   guint timer_id;
 };
 
@@ -73,8 +74,9 @@ is_sound (const Ticket *ticket)
   return filter != NULL && (*ticket->origin == '\0' || hw_origin_check (ticket->origin, NULL));
 }
 
-/* Each key vouches only for its own kind of ticket, which an empty origin marks as one of the live
- * page. Returns: (transfer full) (nullable). */
+/* Checks the signature of the ticket @text against both keys. Each key is accepted only for its own
+ * kind of ticket, and a ticket with an empty origin is one for the live page. Returns: (transfer
+ * full) (nullable): the signed content. */
 static GVariant *
 verify (HwTickets *self, const char *text, HwTicketSigner signer)
 {
@@ -153,7 +155,8 @@ watch_expiry (HwTickets *self, gint64 expires_us)
   return hw_lifetime_watch (expires_us, &self->timer_id, on_timer, self);
 }
 
-/* Ends the readers of @ticket if it has ended. */
+/* Updates the validity of @ticket from its expiry time and its signer. If it has become invalid,
+ * this ends the subscriptions that use it. */
 static void
 update_ticket (HwTickets *self, Ticket *ticket)
 {
@@ -240,7 +243,8 @@ hw_tickets_set_keys (HwTickets *self, const char *key, const char *page_key)
 
 /* --- Signing ---------------------------------------------------------------------------------- */
 
-/* @signer is the token of @caller. For a local process headwayd's own token signs. */
+/* Creates a signed ticket. @signer is the token of @caller, or headwayd's own token if @caller is a
+ * local process without a token. */
 static char *
 sign (HwTickets *self,
       HwTicketSigner signer,

@@ -5,11 +5,12 @@
 
 G_BEGIN_DECLS
 
-/* The keys that sign tickets, and the tickets that are in use. HwTokens owns this, and finds the
- * signer for each call. */
+/* Signs and verifies tickets. It holds the signing keys and the tickets that are in use. HwTokens
+ * owns it, and passes the signing token to each function that needs one. */
 typedef struct _HwTickets HwTickets;
 
-/* The token that signs a ticket, and with which the ticket ends. All members are borrowed. */
+/* The token that signs a ticket. The ticket is valid only as long as that token is. All members are
+ * borrowed. */
 typedef struct
 {
   const char *name; /* "" for the token of headwayd's own user */
@@ -20,10 +21,11 @@ typedef struct
 /* Starts with random keys. @engine: borrowed, outlives the result. */
 HwTickets *hw_tickets_new (HwEngine *engine);
 void hw_tickets_free (HwTickets *self);
-/* The tickets of a key that has changed end. */
+/* Replaces the keys. If a key has changed, the tickets that the old key signed are revoked. */
 void hw_tickets_set_keys (HwTickets *self, const char *key, const char *page_key);
 
-/* Keeps the ticket @text under its @digest. Returns: FALSE unless @signer has signed it. */
+/* Verifies the ticket @text and keeps it under its @digest. Returns: FALSE unless @signer has
+ * signed it. */
 gboolean hw_tickets_add (HwTickets *self,
                          HwTicketSigner signer,
                          const char *text,
@@ -31,13 +33,15 @@ gboolean hw_tickets_add (HwTickets *self,
 /* @origin: (out) (transfer none): set only if the ticket is found. Returns: (transfer none)
  * (nullable): the standing of a ticket that was added, with its validity up to date. */
 HwStanding *hw_tickets_lookup (HwTickets *self, const char *digest, const char **origin);
-/* Forgets unused tickets, and gives the others the validity of their signer. If a signer has ended,
- * the caller has to review the rights of all readers afterwards. */
+/* Forgets the tickets that nobody uses, and gives each remaining ticket the validity of its signer.
+ * If a signer has expired or was revoked, the caller has to review the rights of all readers
+ * afterwards. */
 void hw_tickets_sweep (HwTickets *self);
-/* Ends the tickets that have expired, and their readers. */
+/* Marks the tickets whose time is up as expired, and ends the subscriptions that use them. */
 void hw_tickets_expire (HwTickets *self);
 
-/* tokens.h describes these three. @signer may be empty if the standing of @caller has ended. */
+/* tokens.h describes these three functions. @signer may be empty if the standing of @caller is no
+ * longer valid. */
 char *hw_tickets_issue (HwTickets *self,
                         HwTicketSigner signer,
                         const HwCaller *caller,
