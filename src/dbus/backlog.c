@@ -6,32 +6,33 @@
 #include "base/error.h"
 #include "base/types.h"
 
-/* So much belongs to the fixed memory of a connection. */
+/* This much counts as part of the fixed memory of a connection, and is never refused. */
 #define SMALL_BYTES ((gsize) 8 * 1024)
-/* The first call of a connection has to wait for its identification, so it may go beyond the total
- * by this. */
+/* The first call of a connection has to wait until its sender is identified. Such calls may
+ * therefore exceed HW_DBUS_BACKLOG_TOTAL by this much. */
 #define FIRST_CALLS_BYTES ((gsize) 32 * 1024 * 1024)
-/* One account can occupy only one of these threads. */
+/* The number of threads that parse large messages. One account can occupy only one of them. */
 #define PARSERS 2
-/* Parsing can take half a microsecond for each byte. */
+/* A larger message is parsed in a thread, because parsing can take half a microsecond per byte. */
 #define LARGE_BYTES (32 * 1024)
 
 /* One main loop iteration reads at most SORTED_MAX messages. It handles up to HW_DISPATCH_EVENTS of
  * them directly, and as many from the queues. Each of the two phases ends after SLICE_US. */
 #define SORTED_MAX 4096
 #define SLICE_US   (2 * G_TIME_SPAN_MILLISECOND)
-/* After so much work, one turn is left to sources of a lower priority, which write to streams. */
+/* After this much work, the backlog skips one main loop iteration, so that the sources of a lower
+ * priority can run. Those sources write to streams. */
 #define BUSY_US (4 * G_TIME_SPAN_MILLISECOND)
 
 /* What the queues of one account share. Reference-counted. */
 struct _HwDBusTurn
 {
-  GHashTable *table; /* borrowed, nullable: has it under `account` */
+  GHashTable *table; /* borrowed, nullable: the table that has this turn under `account` */
   guint32 account;
   gsize memory;
-  guint n_parsed; /* its messages that the threads have */
+  guint n_parsed; /* its messages that threads are parsing */
   GQueue ready;   /* HwDBusQueue (borrowed): next first */
-  GList link;     /* in the backlog, while `data` is set */
+  GList link;     /* in `ready` of the backlog, while `data` is set */
 };
 
 struct _HwDBusBacklog
@@ -44,17 +45,17 @@ struct _HwDBusBacklog
   GHashTable *turns; /* owned: account → HwDBusTurn (borrowed) */
   GQueue ready;      /* HwDBusTurn (borrowed): next first */
   gsize memory;      /* of all queues */
-  gint64 busy_us;    /* spent since it last had nothing to do, or paused */
+  gint64 busy_us;    /* the time spent working since the backlog was last idle or paused */
 
   GThreadPool *parser;       /* owned: of GTask */
   GCancellable *cancellable; /* owned: of those tasks */
-  GQueue parsing;            /* HwDBusQueue (borrowed): those with `parsed` */
+  GQueue parsing;            /* HwDBusQueue (borrowed): the queues whose `parsed` is set */
   gsize parsing_bytes;
 };
 
 /* --- Turns ---------------------------------------------------------------------------------- */
 
-/* Makes @link a member of @queue or not. */
+/* Adds @link to the end of @queue or removes it, unless it is already as @is_member says. */
 static void
 set_member (GQueue *queue, GList *link, gpointer data, gboolean is_member)
 {
@@ -121,7 +122,7 @@ hw_dbus_queue_close (HwDBusQueue *self)
   self->backlog = NULL;
 }
 
-/* @sign: 1 or -1. */
+/* Adds the size of @blob to the counters if @sign is 1, and subtracts it if @sign is -1. */
 static void
 charge (HwDBusQueue *self, const HwDBusBlob *blob, int sign)
 {
@@ -142,7 +143,7 @@ push (HwDBusQueue *self, HwDBusBlob *blob)
   charge (self, blob, 1);
 }
 
-/* Returns: (transfer full): @blob. */
+/* Removes @blob from the queue. Returns: (transfer full): @blob. */
 static HwDBusBlob *
 take (HwDBusQueue *self, HwDBusBlob *blob)
 {
@@ -153,7 +154,7 @@ take (HwDBusQueue *self, HwDBusBlob *blob)
   return blob;
 }
 
-/* @reply: (transfer full). */
+/* Discards @reply, (transfer full), and fails the call of headwayd that it answers. */
 static void
 drop_reply (HwDBusBacklog *self, HwDBusBlob *reply)
 {
@@ -178,7 +179,8 @@ hw_dbus_queue_drop (HwDBusQueue *self)
   return NULL;
 }
 
-/* Whether @last, which @self has just got, is too much. Small replies are as few as our calls. */
+/* Whether @last, the newest message of @self, must be refused for lack of memory. A small reply is
+ * always accepted, because there cannot be more replies than headwayd has made calls. */
 static gboolean
 exceeds_limit (HwDBusQueue *self, const HwDBusBlob *last)
 {
@@ -219,7 +221,8 @@ hw_dbus_queue_join (HwDBusQueue *self, guint32 account)
   g_hash_table_insert (table, GUINT_TO_POINTER (account), turn);
   turn->memory += self->memory;
   turn->n_parsed += self->parsed != NULL ? 1 : 0;
-  /* Or an account could exceed its limit with the calls of ever new connections. */
+  /* Refuse the newest calls that do not fit the account. Otherwise an account could exceed its
+   * limit by making its calls on new connections, before they are identified. */
   while (self->blobs.length > 1 && hw_dbus_blob_is_call (self->blobs.tail->data) &&
          exceeds_limit (self, self->blobs.tail->data))
     refuse (self, self->blobs.tail->data);
@@ -228,7 +231,8 @@ hw_dbus_queue_join (HwDBusQueue *self, guint32 account)
 
 /* --- Handling ------------------------------------------------------------------------------- */
 
-/* @message: (transfer full): the parsed @blob, or NULL with @error. @queue may be gone after it. */
+/* Passes a message to its handler. @message: (transfer full): the parsed @blob, or NULL with
+ * @error. @queue may have been freed when this returns. */
 static void
 finish (HwDBusQueue *queue, const HwDBusBlob *blob, GDBusMessage *message, const GError *error)
 {
@@ -262,7 +266,7 @@ parse_in_thread (gpointer data, gpointer user_data)
     g_task_return_error (task, error);
 }
 
-/* Returns: (transfer full): the message that the thread had. */
+/* Returns: (transfer full): the message that a thread was parsing for @queue. */
 static HwDBusBlob *
 end_parsing (HwDBusQueue *queue)
 {
@@ -345,7 +349,8 @@ serve (HwDBusBacklog *self)
     start (queue, blob);
 }
 
-/* Takes the next message of the connection. Returns: whether it was handled or begun. */
+/* Reads the next message from the connection, and either starts on it at once or leaves it in the
+ * queue of its sender. Returns: whether it was handled, or passed to a thread for parsing. */
 static gboolean
 sort (HwDBusBacklog *self, gboolean has_time)
 {
@@ -358,7 +363,7 @@ sort (HwDBusBacklog *self, gboolean has_time)
   if (blob == NULL)
     return FALSE;
   queue = self->funcs->find (name, hw_dbus_blob_is_call (blob), self->user_data);
-  /* This is a reply of the message bus. */
+  /* A message without a queue is a reply from the message bus itself. */
   if (queue == NULL)
     {
       message = hw_dbus_blob_parse (blob, &error);
@@ -388,7 +393,9 @@ hw_dbus_backlog_is_busy (HwDBusBacklog *self)
   return self->ready.length > 0 || self->parsing.length > 0;
 }
 
-/* What exceeds_limit() lets pass can go beyond the total. The input then waits for that work. */
+/* Whether more input can be read. The messages that exceeds_limit() always accepts can take the
+ * memory beyond HW_DBUS_BACKLOG_TOTAL. Reading then pauses for as long as the backlog has messages
+ * that it can work on. */
 static gboolean
 can_sort (HwDBusBacklog *self)
 {

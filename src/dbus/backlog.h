@@ -5,46 +5,51 @@
 
 G_BEGIN_DECLS
 
-/* The bytes that one connection may have waiting, as they came from the message bus. */
+/* The most bytes that one connection may have waiting, counted as they came from the message
+ * bus. */
 #define HW_DBUS_BACKLOG_BYTES (32 * 1024 * 1024)
-/* The memory of all connections. An account may take twice as much as remains free. */
+/* The memory for the waiting messages of all connections. One account may use at most twice as much
+ * as remains free. */
 #define HW_DBUS_BACKLOG_TOTAL (96 * 1024 * 1024)
 
 /**
  * HwDBusBacklog:
  *
- * Takes the input of the connection, and lets its senders take turns before their messages are
- * parsed. Messages are handled in the order of arrival until a turn of the main loop is used up.
- * Further ones wait in the queue of their sender. The accounts then take turns, one message each,
- * and so do the queues within an account.
+ * Reads the messages that arrive from the message bus, and lets their senders take turns before the
+ * messages are parsed, so that one sender cannot delay all others. Messages are handled in the
+ * order of arrival until the budget of a main loop iteration is used up. Further messages wait in
+ * the queue of their sender. The accounts then take turns, one message each, and so do the queues
+ * within an account.
  *
- * A queue keeps its order, except that replies pass calls that may not go. A large message is
- * parsed in a thread, and the turn of its account lasts until then.
+ * A queue keeps its order, except that replies overtake a call that @may_go holds back. A large
+ * message is parsed in a thread, and its account gets no further turn until that is done.
  */
 typedef struct _HwDBusBacklog HwDBusBacklog;
 typedef struct _HwDBusTurn HwDBusTurn;
 
-/* The messages of one connection. Embedded in HwDBusPeer, which may read `blobs` and `bytes`. */
+/* The waiting messages of one connection. It is embedded in HwDBusPeer, which may read `blobs` and
+ * `bytes`. */
 typedef struct
 {
   HwDBusBacklog *backlog; /* borrowed, NULL once the queue is closed */
-  HwDBusTurn *turn;       /* owned, with the other queues of the account */
+  HwDBusTurn *turn;       /* owned; shared with the other queues of the account */
   GQueue blobs;           /* HwDBusBlob (owned) */
-  GQueue replies;         /* HwDBusBlob (borrowed): those among them that are no calls */
+  GQueue replies;         /* HwDBusBlob (borrowed): the replies among `blobs` */
   gsize bytes;
   gsize memory;
-  HwDBusBlob *parsed; /* owned, nullable: the one that a thread has */
-  gboolean has_begun; /* a message has been taken up */
-  GList link;         /* in its turn, while `data` is set */
+  HwDBusBlob *parsed; /* owned, nullable: the message that a thread is parsing */
+  gboolean has_begun; /* a message of this queue has been parsed */
+  GList link;         /* in `turn->ready`, while `data` is set */
 } HwDBusQueue;
 
 /**
  * HwDBusBacklogFuncs:
- * @find: the queue of a connection; unless it @calls, NULL if it has none
- * @may_go: whether @call may be handled now; if not, hw_dbus_queue_wake() or hw_dbus_queue_step()
- *   must follow when it may
- * @handle: @call: (transfer full)
- * @refuse: @error: (nullable): why @call cannot be parsed; NULL: it exceeds a limit
+ * @find: returns the queue of the connection @name. If @calls is FALSE, the message is a reply, and
+ *   the result is NULL for a connection without a queue
+ * @may_go: whether @call may be handled now; if not, the owner of the queue must call
+ *   hw_dbus_queue_wake() or hw_dbus_queue_step() once it may
+ * @handle: handles the parsed @call, (transfer full)
+ * @refuse: refuses @call. @error says why it cannot be parsed, or is NULL if it exceeds a limit
  * @drained: the queue has become empty, and may be closed
  */
 typedef struct
@@ -56,30 +61,30 @@ typedef struct
   void (*drained) (HwDBusQueue *queue);
 } HwDBusBacklogFuncs;
 
-/* Begins to take the input. @funcs, @user_data: borrowed, outlive the result. */
+/* Starts reading the input of @connection. @funcs, @user_data: borrowed, outlive the result. */
 HwDBusBacklog *hw_dbus_backlog_new (HwDBusConnection *connection,
                                     const HwDBusBacklogFuncs *funcs,
                                     gpointer user_data);
-/* Takes no further input, and puts the messages of the threads back into their queues. */
+/* Stops reading input, and puts the messages that threads were parsing back into their queues. */
 void hw_dbus_backlog_stop (HwDBusBacklog *self);
-/* Precondition: it has been stopped, and all queues are closed. */
+/* Precondition: the backlog has been stopped, and all queues are closed. */
 void hw_dbus_backlog_free (HwDBusBacklog *self);
-/* Whether messages wait for nothing but their turn. */
+/* Whether any message is being parsed, or is ready and only waits for its turn. */
 gboolean hw_dbus_backlog_is_busy (HwDBusBacklog *self);
 
-/* The queue has an account of its own at first. */
+/* Until hw_dbus_queue_join(), the queue shares its turn and its memory with no other queue. */
 void hw_dbus_queue_init (HwDBusQueue *self, HwDBusBacklog *backlog);
-/* Precondition: it is empty. */
+/* Precondition: the queue is empty. */
 void hw_dbus_queue_close (HwDBusQueue *self);
-/* From now on it shares its turn and its memory with the other queues of @account. */
+/* Makes the queue share its turn and its memory limit with the other queues of @account. */
 void hw_dbus_queue_join (HwDBusQueue *self, guint32 account);
 gboolean hw_dbus_queue_is_empty (const HwDBusQueue *self);
-/* Has `may_go` asked again. */
+/* Makes the queue take turns again, so that `may_go` is asked again about its first call. */
 void hw_dbus_queue_wake (HwDBusQueue *self);
 /* Handles the first message without asking `may_go`. */
 void hw_dbus_queue_step (HwDBusQueue *self);
-/* Removes the first call. The calls of ours that the replies before it answer fail. Returns:
- * (transfer full) (nullable). */
+/* Removes the first call from the queue. Any replies before it are dropped, and the calls of
+ * headwayd that they answer fail. Returns: (transfer full) (nullable): the removed call. */
 HwDBusBlob *hw_dbus_queue_drop (HwDBusQueue *self);
 
 G_END_DECLS

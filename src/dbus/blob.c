@@ -7,26 +7,29 @@
 
 #include <string.h>
 
-/* The structure, and what malloc() adds. */
+/* The memory of the HwDBusBlob structure, and what malloc() adds to it. */
 #define OVERHEAD_BYTES 64
 #define FD_BYTES       ((gsize) 1024 * 1024)
 
 /* Well above the nesting that the D-Bus specification allows, however that is counted. */
 #define DEPTH_MAX 256
 
-/* GDBus takes about 140 bytes and a microsecond for each value that it parses. The largest valid
- * call has little more than two thirds of these. */
+/* The most values that a message may have. GDBus takes about 140 bytes and a microsecond for each
+ * value that it parses. The largest valid call has a little more than two thirds of this number. */
 #define VALUES_MAX 300000
 
 /* No valid call or reply is larger. The rest of a larger message is discarded as it arrives,
  * because dbus-broker disconnects a receiver whose replies pile up while it parses earlier ones. */
 #define MESSAGE_BYTES_MAX (32 * 1024 * 1024)
-/* So much of the body of such a message is kept, for the name of a bus in its first argument. */
+/* This much of the body of an oversized message is kept, because its first argument may name the
+ * bus for which the refusal is reported. */
 #define KEPT_BODY_BYTES 1024
-/* The specification allows 128 MiB, but a message bus adds the sender after it has checked that. */
+/* The specification allows 128 MiB, but a message bus adds the sender field after it has checked
+ * that limit. */
 #define RECEIVED_BYTES_MAX (129 * 1024 * 1024)
 
-/* The header of a smaller message is read again each time, which keeps a backlog small. */
+/* The header of a message up to this size is not cached but read again each time, which saves
+ * memory in the backlog. */
 #define UNCACHED_BYTES_MAX 4096
 
 /* Threads that close the descriptors of peers. */
@@ -34,7 +37,7 @@
 
 /* --- Blobs ---------------------------------------------------------------------------------- */
 
-/* @message: its first byte tells the byte order of @bytes. */
+/* Reads a number at @bytes, in the byte order that the first byte of @message announces. */
 static guint32
 load_uint32 (const guint8 *message, const guint8 *bytes)
 {
@@ -135,7 +138,8 @@ hw_dbus_blob_weigh (const HwDBusBlob *self)
 
 /* --- Headers -------------------------------------------------------------------------------- */
 
-/* A position in a blob. Once it has failed, it reads zeros and empty strings. */
+/* A reading position in a blob. After a read has failed, all further reads return zeros and empty
+ * strings. */
 typedef struct
 {
   const guint8 *data;
@@ -196,7 +200,7 @@ get_alignment (char type)
   return strchr ("biuhsoa", type) != NULL ? 4 : 8;
 }
 
-/* Skips a value of the first type in @signature. Returns: the rest of that. */
+/* Skips a value of the first type in @signature. Returns: the rest of the signature. */
 static const char *
 skip (Cursor *self, const char *signature, guint depth) /* NOLINT(misc-no-recursion): bounded */
 {
@@ -288,7 +292,7 @@ hw_dbus_blob_cache_header (HwDBusBlob *self, HwDBusHeader *header)
 
 /* --- Parsing -------------------------------------------------------------------------------- */
 
-/* Stops soon after VALUES_MAX. */
+/* Counts the values in the header and the body, but stops soon after VALUES_MAX. */
 static guint
 count_values (const HwDBusBlob *self)
 {
@@ -329,7 +333,9 @@ hw_dbus_blob_parse (HwDBusBlob *self, GError **error)
   if (message == NULL || self->fds == NULL)
     return message;
   g_dbus_message_set_unix_fd_list (message, self->fds);
-  /* This reference is the last, so whoever frees the message does not close them. */
+  /* The data of an object is released after its other members. So this reference to the descriptors
+   * is the last one, and they are closed in another thread instead of the one that frees the
+   * message. */
   g_object_set_data_full (G_OBJECT (message), "headway-fds", g_object_ref (self->fds),
                           hw_dbus_close_fds);
   g_clear_object (&self->fds);

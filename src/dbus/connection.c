@@ -11,7 +11,7 @@
 
 /* Unwritten bytes at which the connection is full. */
 #define OUTPUT_MAX ((gsize) 2 * 1024 * 1024)
-/* Messages are joined up to this size, to save system calls. */
+/* Messages are joined into one write up to this size, to save system calls. */
 #define CHUNK_BYTES (64 * 1024)
 
 /* The usual timeout of D-Bus. */
@@ -21,8 +21,8 @@
 #define DEPARTURES                                                                                 \
   "type='signal',sender='" HW_DBUS_DRIVER_NAME "',member='NameOwnerChanged',arg2=''"
 
-/* Messages that are written together. One with descriptors is alone, because they go with the
- * first byte. */
+/* Messages that are written together. A message with descriptors has a chunk to itself, because the
+ * descriptors are sent with the first byte of the chunk. */
 typedef struct
 {
   GByteArray *bytes; /* owned */
@@ -30,7 +30,7 @@ typedef struct
   GSocketControlMessage *fds; /* owned, nullable */
 } Chunk;
 
-/* A call of ours that has not been finished. */
+/* A call that headwayd has made, and whose callback has not run yet. */
 typedef struct
 {
   char *destination; /* owned */
@@ -52,8 +52,8 @@ struct _HwDBusConnection
   GQueue chunks;     /* Chunk (owned) */
   gsize unwritten;
   GSource *writer;   /* owned */
-  gpointer blocked;  /* nullable: the tag of the socket in that source, while it is full */
-  gboolean was_full; /* since the last signal `writable` */
+  gpointer blocked;  /* nullable: the tag of the socket in `writer`, while the socket is full */
+  gboolean was_full; /* the output has been full since `writable` was last emitted */
   gboolean has_lost_calls;
 };
 
@@ -80,13 +80,14 @@ chunk_free (gpointer data)
 static void
 drop_output (HwDBusConnection *self)
 {
-  /* The inbox then comes to the end of its input. */
+  /* The shutdown also ends the input of the inbox, which is how a failed write closes the
+   * connection. */
   g_socket_shutdown (self->socket, TRUE, TRUE, NULL);
   g_queue_clear_full (&self->chunks, chunk_free);
   self->unwritten = 0;
 }
 
-/* FALSE: the socket is full. */
+/* Writes as much as possible. Returns: FALSE if the socket is full. */
 static gboolean
 write_chunks (HwDBusConnection *self)
 {
@@ -146,7 +147,8 @@ append (HwDBusConnection *self, guint8 *bytes, gsize size, GUnixFDList *fds)
   g_queue_push_tail (&self->chunks, chunk);
 }
 
-/* FALSE if the connection is closed. */
+/* Chooses the serial of the next message, skipping those of unfinished calls. Returns: FALSE if the
+ * connection is closed. */
 static gboolean
 advance_serial (HwDBusConnection *self)
 {
@@ -238,7 +240,7 @@ hw_dbus_connection_ask (HwDBusConnection *self,
                            member, arguments, func, user_data);
 }
 
-/* @message: the reply, or NULL with @error. */
+/* Runs the callback of the call with @serial. @message: the reply, or NULL with @error. */
 static void
 end_call (HwDBusConnection *self, gpointer serial, GDBusMessage *message, const GError *error)
 {
@@ -311,8 +313,9 @@ handle_signal (HwDBusConnection *self, const HwDBusHeader *header)
     g_signal_emit_by_name (self, "name-lost");
 }
 
-/* Returns: (nullable): the call that @header answers. The message bus answers for a peer that has
- * left, and a session bus lets anybody send a reply. */
+/* Returns: (nullable): the call that @header answers. The sender is checked because a session bus
+ * lets anybody send a reply. Besides the destination of the call, the message bus itself may
+ * answer, which it does for a peer that has left. */
 static Call *
 find_call (HwDBusConnection *self, const HwDBusHeader *header)
 {

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* headwayd's connection to the message bus: it sends messages, and matches replies with calls. */
 #pragma once
 
 #include "dbus/blob.h"
@@ -19,7 +20,7 @@ typedef void (*HwDBusAnswerFunc) (GVariant *reply,
  *
  * The connection of headwayd to the message bus. A GDBusConnection parses every message in the
  * order of arrival, and more slowly than a sender writes. So GDBus only connects, authenticates and
- * converts messages, and this type has the socket (decision 240).
+ * converts messages, and this type reads and writes the socket (decision 240).
  *
  * The main loop writes what has been sent before it sleeps. Input is handled only within
  * hw_dbus_connection_receive(). Signals:
@@ -42,12 +43,14 @@ void hw_dbus_connection_flush (HwDBusConnection *self);
 const char *hw_dbus_connection_get_name (HwDBusConnection *self);
 gboolean hw_dbus_connection_can_pass_fds (HwDBusConnection *self);
 gboolean hw_dbus_connection_is_closed (HwDBusConnection *self);
-/* Whether so much waits for the message bus to read it that large messages should wait. */
+/* Whether so much output is waiting for the message bus to read it that callers should hold back
+ * large messages. */
 gboolean hw_dbus_connection_is_full (HwDBusConnection *self);
 
 /* Does nothing once the connection is closed, like the next two functions. */
 void hw_dbus_connection_send (HwDBusConnection *self, GDBusMessage *message);
-/* @bytes: (transfer full): a message in the byte order of this machine, which gets its serial. */
+/* Sends @bytes, (transfer full), a serialized message in the byte order of this machine. This
+ * function fills in its serial. */
 void hw_dbus_connection_send_bytes (HwDBusConnection *self, guint8 *bytes, gsize size);
 /* @destination: (nullable). @arguments: (transfer floating) (nullable). */
 void hw_dbus_connection_emit (HwDBusConnection *self,
@@ -67,7 +70,7 @@ void hw_dbus_connection_call (HwDBusConnection *self,
                               GVariant *arguments,
                               HwDBusAnswerFunc func,
                               gpointer user_data);
-/* The same for a method of the interface org.freedesktop.DBus. */
+/* Like hw_dbus_connection_call(), for a method of org.freedesktop.DBus on the message bus. */
 void hw_dbus_connection_ask (HwDBusConnection *self,
                              const char *member,
                              GVariant *arguments,
@@ -77,7 +80,7 @@ void hw_dbus_connection_ask (HwDBusConnection *self,
 gboolean hw_dbus_connection_has_input (HwDBusConnection *self);
 /**
  * hw_dbus_connection_receive:
- * @peer: (out) (transfer none): the sender of a call, or whom the answered call went to
+ * @peer: (out) (transfer none): the sender of a call, or for a reply, the destination of our call
  *
  * Takes the next message. Precondition: hw_dbus_connection_has_input().
  *

@@ -3,9 +3,11 @@
 
 #include "dbus/departures.h"
 
-/* A flooder that has left delays the new connections of its user by at most this. */
+/* The longest wait. A program that floods headwayd and exits delays the new connections of its user
+ * by at most this. */
 #define WAIT_US (2 * G_TIME_SPAN_SECOND)
-/* The wait also ends long before it would get further calls refused. */
+/* A connection also stops waiting when it has queued this much, which is long before the backlog
+ * would refuse its further calls. */
 #define HELD_BYTES_MAX (HW_DBUS_BACKLOG_BYTES / 4)
 
 void

@@ -9,20 +9,22 @@ G_BEGIN_DECLS
 /**
  * HwDBusDepartures:
  *
- * Keeps a program that has ended from being overtaken by the next one, as in a shell script. The
- * calls of a connection can still be in the backlog when it has left, and a new connection would
- * get its turn among them. So the first call of a connection waits, for a limited time, for the
- * connections of its user that had left before it arrived. Embedded in HwDBusPeers, and zeroed at
- * first.
+ * Keeps the calls of programs that run one after another, as in a shell script, in their order. The
+ * calls of a connection can still be in the backlog after it has disconnected, and the calls of a
+ * new connection would take turns with them. So the first call of a connection waits, for a limited
+ * time, for the connections of the same user that had left before it arrived. This structure is
+ * embedded in HwDBusPeers, and is initialized with zeros.
  */
 typedef struct
 {
-  guint64 count;   /* of all departures so far */
-  GQueue departed; /* HwDBusStay (borrowed): those that still have calls, the earliest first */
-  GQueue waiting;  /* HwDBusStay (borrowed): those whose first call is held */
+  guint64 count; /* of all departures so far */
+  /* HwDBusStay (borrowed): connections that have left but still have calls, the earliest first. */
+  GQueue departed;
+  GQueue waiting; /* HwDBusStay (borrowed): connections whose first call is held back */
 } HwDBusDepartures;
 
-/* When one connection came and left, by the count of departures. Embedded in HwDBusPeer. */
+/* When one connection arrived and left. Both times are values of the `count` of departures. It is
+ * embedded in HwDBusPeer. */
 typedef struct
 {
   HwDBusDepartures *all;  /* borrowed, outlives self */
@@ -32,7 +34,7 @@ typedef struct
   guint64 departure;      /* 0 until it has left */
   GList departed_link;
   GList waiting_link;
-  guint timer; /* source: ends the wait; it is in `waiting` while this is set */
+  guint timer; /* source that ends the wait; set while this is in `waiting` */
 } HwDBusStay;
 
 /* Precondition: the connection has just arrived. */
@@ -42,12 +44,12 @@ void hw_dbus_stay_init (HwDBusStay *self,
                         const HwCaller *caller);
 /* Notes that the connection has left. Idempotent. */
 void hw_dbus_stay_depart (HwDBusStay *self);
-/* Wakes the queues that may have waited for the calls of this connection, which has none any more.
- */
+/* To be called when the connection has no calls any more. Wakes the queues that may have been
+ * waiting for those calls. */
 void hw_dbus_stay_clear (HwDBusStay *self);
 
-/* Returns: whether @call has to wait. If so, its queue is woken when that may have changed.
- * Precondition: the caller is known. */
+/* Returns: whether @call has to wait for a connection that has left. If so, its queue is woken when
+ * that may have changed. Precondition: the caller has been identified. */
 gboolean hw_dbus_stay_hold (HwDBusStay *self, const HwDBusBlob *call);
 
 G_END_DECLS

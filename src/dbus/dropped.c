@@ -22,7 +22,8 @@ hw_dbus_dropped_applies (GDBusMessage *message)
   return applies (g_dbus_message_get_flags (message), g_dbus_message_get_member (message));
 }
 
-/* Returns: (transfer full) (nullable): a valid name, which is safe to log. */
+/* Returns: (transfer full) (nullable): the bus that @call publishes to, from its path or from the
+ * first argument of Manager.Publish(). Only a valid name is returned, so it is safe to log. */
 static char *
 find_bus (const HwDBusHeader *call)
 {

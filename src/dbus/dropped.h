@@ -16,7 +16,7 @@ void hw_dbus_dropped_report (HwSecurityMonitor *security,
                              const HwCaller *caller,
                              GDBusMessage *message,
                              const char *error_name);
-/* The same for a call that has not been parsed. */
+/* Like hw_dbus_dropped_report(), for a call that has not been parsed. */
 void hw_dbus_dropped_report_header (HwSecurityMonitor *security,
                                     const HwCaller *caller,
                                     const HwDBusHeader *call,

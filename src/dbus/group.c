@@ -13,9 +13,11 @@
 #include "engine/requests.h"
 
 #define POLL_KEY "headway-group-poll"
-/* One listing serves all watched groups of a bus in a round. */
+/* The least time between two listings of the groups of a bus. One listing serves all watched groups
+ * of that bus in a round of watches.c. */
 #define POLL_US (G_TIME_SPAN_SECOND / 2)
-/* In a cluster it costs the database several statements, so it is rarer unless a change is due. */
+/* In a cluster, a listing costs the database several statements. So this longer interval applies,
+ * unless this machine has recently been asked to change a group of the bus. */
 #define CLUSTER_POLL_US (5 * G_TIME_SPAN_SECOND)
 
 typedef struct
@@ -24,14 +26,15 @@ typedef struct
   HwBus *bus;              /* owned */
   char *name;              /* owned */
   const HwGroupInfo *info; /* borrowed while `then` runs */
-  HwDBusHandler then;      /* waits for `info` */
+  HwDBusHandler then;      /* runs once `info` has been loaded */
 } GroupObject;
 
-/* The listing of the groups of one bus, for their watchers. The bus owns it. */
+/* The state of the periodic listing of the groups of one bus, which finds changes for the watchers
+ * of those groups. The bus owns it. */
 typedef struct
 {
   HwDBusDoor *door; /* owned while a request is under way, and else NULL */
-  HwBus *bus;       /* likewise */
+  HwBus *bus;       /* owned while a request is under way, and else NULL */
   HwReplyTo reply_to;
   gint64 asked_us;
   GHashTable *names; /* owned, nullable: the set of groups in the last answer */

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* The D-Bus objects of consumer groups. */
 #pragma once
 
 #include "dbus/door.h"

@@ -11,7 +11,8 @@
 #define CONNECT_PAUSE_MS  50
 #define IDENTIFY_PAUSE_MS 10
 
-/* A search always waits for one answer of the message bus or for one timer, which then owns it. */
+/* A search for a listener. At any time it waits for exactly one answer of the message bus or one
+ * timer, and the callback of that answer or timer owns it. */
 typedef struct
 {
   HwDBusCall *call; /* owned until it is answered */
@@ -59,7 +60,7 @@ on_process_id (GVariant *reply, GUnixFDList *fds, const GError *error, gpointer 
   step (self);
 }
 
-/* A unique name ends with a counter. */
+/* A unique name ends with a counter, so this sorts the newest connection last. */
 static int
 compare_names (gconstpointer a, gconstpointer b)
 {
@@ -86,14 +87,15 @@ on_names (GVariant *reply, GUnixFDList *fds, const GError *error, gpointer user_
   g_timeout_add (self->candidates->len > 0 ? 0 : CONNECT_PAUSE_MS, step, self);
 }
 
-/* Returns: whether it has answered the call. */
+/* Answers the call if the search has succeeded or failed. Returns: whether it has answered. */
 static gboolean
 conclude (Search *self)
 {
   HwDBusCall *call = self->call;
   HwDBusPeer *listener = self->listener;
 
-  /* A caller that has left pays for nothing, and hears no answer. */
+  /* The search also ends when the caller has left, because nobody is charged for it any more. That
+   * caller gets no answer, so the text of the error does not matter. */
   if (call->door->is_shut_down || call->peer->has_left)
     hw_dbus_call_refuse (call, HW_ERROR_UNAVAILABLE, "headwayd is stopping");
   else if (listener != NULL && listener->has_left)

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Finds the listener of Bus.Monitor(), which is the D-Bus connection that is to get the signals. */
 #pragma once
 
 #include "dbus/door.h"
 
 G_BEGIN_DECLS
 
-/* Answers @call, (transfer full). @listener: (transfer none): is identified and has not left. */
+/* Must answer @call, (transfer full). @listener, (transfer none), has been identified and is still
+ * connected. */
 typedef void (*HwDBusListenerFound) (HwDBusCall *call, HwDBusPeer *listener, gpointer user_data);
 
 /* Finds the connection that @text names by its unique name or its process id, and calls @found, or

@@ -10,19 +10,21 @@
 
 #define SIGNALS_PER_SECOND 100
 #define DATA_BYTES_MAX     1024
-/* Of one bus, because each adds to the work of a publish. */
+/* The most monitors of one bus. Each monitor adds to the work of every publish. */
 #define MONITORS_MAX 16
 
-/* It ends with its listener, whom it is charged to, or with its bus. */
+/* One monitor. It is charged to its listener, and ends when the listener leaves or the bus
+ * closes. */
 typedef struct
 {
   HwDBusCharge charge;
-  HwDBusObject *object; /* owned: that of the bus */
+  HwDBusObject *object; /* owned: the D-Bus object of the bus */
   GQueue *all;          /* borrowed from the bus */
   HwBus *bus;           /* borrowed from `object` */
   GList link;
-  guint review;    /* source */
-  guint64 last_id; /* of the latest signal, or of the bus when the monitor began */
+  guint review; /* source that checks the listener's permission every second */
+  /* The id in the latest signal, or the last id of the bus when the monitor began. */
+  guint64 last_id;
   guint64 n_sent;
   gint64 sent_us[SIGNALS_PER_SECOND]; /* a ring with the times of the latest signals */
 } Monitor;
@@ -43,7 +45,8 @@ on_listener_left (HwDBusCharge *charge)
   monitor_free (HW_DBUS_OWNER (charge, Monitor, charge));
 }
 
-/* Returns: FALSE if it has ended the monitor, because its listener has lost the permission. */
+/* Frees the monitor if its listener has lost the permission to manage the bus. Returns: FALSE if it
+ * has done so. */
 static gboolean
 review (gpointer user_data)
 {
@@ -56,7 +59,7 @@ review (gpointer user_data)
   return FALSE;
 }
 
-/* Returns: (transfer floating). */
+/* Returns: (transfer floating): the arguments of the signal Published. */
 static GVariant *
 describe (HwEvent *event, guint64 n_skipped)
 {
@@ -65,7 +68,7 @@ describe (HwEvent *event, guint64 n_skipped)
   g_autofree char *shown = NULL;
   const char *end;
 
-  /* The valid part ends before a character that the limit would cut. */
+  /* If the limit falls inside a UTF-8 character, `end` points to the start of that character. */
   g_utf8_validate_len (data, MIN (length, DATA_BYTES_MAX), &end);
   shown = g_strndup (data, (gsize) (end - data));
   return g_variant_new ("(tssst)", event->id, hw_event_get_topic (event), event->principal->name,
@@ -158,11 +161,13 @@ check_listener (HwDBusCall *call, const HwDBusPeer *listener, HwBus *bus, GError
 
   if (bus->is_closing)
     return HW_REFUSE (error, HW_ERROR_CLOSED, "bus \"%s\" is closed", bus->log->name);
-  /* Such a monitor would never end, and so prevent the idle exit. */
+  /* headwayd never leaves the message bus, so such a monitor would never end, and would prevent the
+   * exit when idle. */
   if (g_str_equal (listener->name, hw_dbus_connection_get_name (call->door->connection)))
     return HW_REFUSE (error, HW_ERROR_INVALID_OPTION,
                       "the listener is headwayd itself; name the program that shows the signals");
-  /* The applications of several users can share an account. */
+  /* The user is compared as well, because the applications of several users can share an
+   * account. */
   if (listener->caller.principal == NULL || listener->caller.uid != caller->uid ||
       hw_caller_get_account (&listener->caller) != hw_caller_get_account (caller))
     return HW_REFUSE (error, HW_ERROR_NOT_AUTHORIZED,

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Monitors, which show the events of a bus as D-Bus signals to tools such as `gdbus monitor`. */
 #pragma once
 
 #include "dbus/door.h"

@@ -8,8 +8,8 @@
 #include "dbus/variant.h"
 #include "engine/requests.h"
 
-/* A call that waits for the engine. A take may then also wait, rarely, until its peer has read
- * enough earlier replies. */
+/* A call that waits for the engine's reply. In rare cases a take then also waits until its peer has
+ * read enough earlier replies to make room for the jobs. */
 typedef struct
 {
   HwDBusCall *call; /* owned until it is answered */
@@ -19,12 +19,14 @@ typedef struct
   HwDBusReplyFunc func; /* nullable: gets the reply in place of the caller */
   HwReplyTo reply_to;
   HwDBusCharge charge;
-  HwReply taken; /* owns its `items`, with references to the events */
+  /* The reply of a take that waits for room; owns its `items` and references their events. */
+  HwReply taken;
   HwDBusWaiter waiter;
   GList link; /* in the takes of the door while its `data` is set */
 } Pending;
 
-/* A connection that has named a worker. */
+/* A connection that has named a worker in a request. Its jobs are given back when it
+ * disconnects. */
 typedef struct
 {
   HwDBusDoor *door; /* owned */
@@ -83,7 +85,8 @@ job_clear (gpointer data)
   hw_event_unref (((HwLeasedJob *) data)->event);
 }
 
-/* Returns: whether the jobs of @reply have to wait for room on the message bus. */
+/* If the peer has too many unread replies, keeps a copy of @reply and waits until there is room for
+ * it. Returns: whether the jobs have to wait. */
 static gboolean
 hold_jobs (Pending *self, const HwReply *reply)
 {
@@ -229,18 +232,20 @@ on_worker_left (HwDBusCharge *charge)
 
   while ((take = find_take (self->door, self->peer, NULL)) != NULL)
     end_without_jobs (take);
-  /* A stopping headwayd drops all peers, but their jobs go on, and the leases outlive it. */
+  /* A stopping headwayd drops all peers. Their workers are still running the jobs, and the leases
+   * outlive headwayd, so the jobs are not given back. */
   if (self->door->is_shut_down)
     {
       worker_free (self);
       return;
     }
   /* A stopping dbus-daemon reports that peers have left, although they may reconnect with their
-   * jobs. By then it answers no call. */
+   * jobs. By then it answers no call, so the jobs are given back only once it has answered this
+   * one. */
   hw_dbus_connection_ask (self->door->connection, "GetId", NULL, on_departure_checked, self);
 }
 
-/* Has the jobs of the sender of @call given back when it disconnects. */
+/* Arranges that the jobs of the sender of @call are given back when it disconnects. */
 static void
 watch_worker (HwDBusCall *call)
 {
@@ -291,8 +296,8 @@ ask (HwDBusCall *call, HwBus *bus, const HwRequest *request, HwDBusReplyFunc fun
                      &self->reply_to);
 }
 
-/* An argument cannot be left out, so an empty string stands for none, and so does an empty list
- * beside the option `all`. */
+/* A D-Bus argument cannot be left out. So an empty string means that it was not given, and so does
+ * an empty list if the option `all` is set. */
 static gboolean
 is_omitted (GVariant *argument, const HwRequest *request)
 {
@@ -302,7 +307,8 @@ is_omitted (GVariant *argument, const HwRequest *request)
          g_variant_n_children (argument) == 0;
 }
 
-/* The dictionary has the fields that are no arguments of their own. */
+/* Parses the dictionary of options, which has those fields of the request that are not arguments of
+ * the method. */
 static gboolean
 parse_options (GVariant *dict, HwRequest *request, GError **error)
 {
@@ -317,14 +323,16 @@ parse_options (GVariant *dict, HwRequest *request, GError **error)
   return TRUE;
 }
 
-/* The strings stay valid, because the message keeps its children. */
+/* @request borrows its strings from @arguments. They stay valid because the message keeps
+ * references to the children of its body. */
 static gboolean
 parse_arguments (GVariant *arguments, HwRequest *request, GError **error)
 {
   const HwOperation *operation = &hw_operations[request->operation];
   gboolean is_valid = TRUE;
 
-  /* The dictionary is the last argument, and decides what an empty list means. */
+  /* The arguments are parsed from last to first, because the last one is the dictionary, whose
+   * option `all` decides what an empty list means. */
   for (guint i = g_strv_length ((char **) operation->in); i > 0 && is_valid; i--)
     {
       const char *name = operation->in[i - 1];
@@ -342,7 +350,8 @@ parse_arguments (GVariant *arguments, HwRequest *request, GError **error)
           is_valid = hw_field_set (field, name, value, request, error);
         }
     }
-  /* A reply takes more bytes on the message bus than its events have. */
+  /* Limit the number of events, because a reply takes more bytes on the message bus than the sizes
+   * of its events add up to. */
   request->limit = MIN (request->limit, HW_REPLY_EVENTS);
   return is_valid;
 }

@@ -8,14 +8,15 @@
 
 G_BEGIN_DECLS
 
-/* Answers @call, (transfer full), now or later. @group: (nullable): of the object path. */
+/* Answers @call, (transfer full), now or later. @group: (nullable): the group that the object path
+ * names. */
 void hw_dbus_operation_serve (HwDBusCall *call, HwBus *bus, const char *group);
 
 /* @call: (transfer full). Either @reply or @error is NULL. */
 typedef void (*HwDBusReplyFunc) (HwDBusCall *call, const HwReply *reply, const GError *error);
 
-/* Runs an operation without fields on behalf of @call, (transfer full). Then it calls @func, or
- * refuses the call if its connection has too many. */
+/* Runs an operation that has no request fields on behalf of @call, (transfer full), and passes the
+ * reply to @func. If the connection has too many waiting calls, @call is refused instead. */
 void hw_dbus_operation_run (
   HwDBusCall *call, HwBus *bus, HwOperationId operation, const char *group, HwDBusReplyFunc func);
 

@@ -5,10 +5,11 @@
 
 G_BEGIN_DECLS
 
-/* org.headway.Headway1.PrincipalQueue. Queues come and go with single events, so their objects last
- * for one call. */
+/* The D-Bus objects with the interface org.headway.Headway1.PrincipalQueue. A single event can make
+ * a queue appear or vanish, so these objects are created for one call and not kept. */
 
-/* Returns: (transfer full) (nullable): NULL also if @peer, (nullable), may not see it. */
+/* Returns: (transfer full) (nullable): the object at @path; NULL if there is none, or if @peer,
+ * (nullable), may not see it. */
 HwDBusObject *hw_dbus_principal_queue_find (HwDBusDoor *door,
                                             const HwDBusPeer *peer,
                                             const char *path);

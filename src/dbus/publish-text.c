@@ -16,14 +16,14 @@ typedef struct
 {
   HwDBusCall *call;  /* owned until it is answered */
   const char *bus;   /* borrowed from the call */
-  const char *topic; /* likewise */
+  const char *topic; /* borrowed from the call */
   GString *data;     /* owned */
   guint64 cost_max;
   HwDBusCharge charge;
   HwDBusPromise *promise; /* owned until the bus is there */
 } Pending;
 
-/* @error: (nullable). */
+/* Answers the call with @error, (nullable), or else with @id, and frees @self. */
 static void
 finish (Pending *self, guint64 id, const GError *error)
 {
@@ -36,7 +36,7 @@ finish (Pending *self, guint64 id, const GError *error)
   g_free (self);
 }
 
-/* Refuses a publish that the engine has not seen. */
+/* Refuses a publish that has not reached the engine, and so reports the refusal itself. */
 static void
 refuse (Pending *self, const GError *error)
 {
@@ -53,13 +53,15 @@ read_text (Pending *self, const char *text, GError **error)
   gsize length = strlen (text);
   gsize cost;
 
-  /* The sender knows only the size of its text, so the limit applies to that. */
+  /* The sender knows only the size of its text, so event-max-bytes applies to the text. If the text
+   * is within that limit, the event may grow up to HW_EVENT_CEILING when it is encoded. */
   self->cost_max = length <= max ? HW_EVENT_CEILING : max;
   if (!hw_text_skip_bom (&text, &length, error))
     return FALSE;
   if (hw_text_body_append_json (self->data, text, length, FALSE, NULL))
     return TRUE;
-  /* Escapes can make the text six times as long, so an event that would be refused is not made. */
+  /* Escapes can make the text six times as long. So its size as JSON is checked first, to avoid
+   * building an event that would be refused. */
   cost = hw_json_measure_string (text, length);
   if (cost > self->cost_max)
     {
@@ -94,8 +96,9 @@ create_event (Pending *self, GError **error)
   return hw_event_new (&publication, self->cost_max, hw_clock_now (), error);
 }
 
-/* A refused event must create no bus. It is made again later, because its principal depends on the
- * storage of the bus. */
+/* Checks the event before the bus is created, because a refused event must not create a bus. The
+ * event is then discarded and made again later, because its principal depends on the storage of the
+ * bus. */
 static gboolean
 check_event (Pending *self, GError **error)
 {

@@ -103,7 +103,8 @@ hw_dbus_fingerprint_add_text (guint64 hash, const char *text)
 guint64
 hw_dbus_fingerprint_add_fields (guint64 hash, const HwField *fields, gconstpointer values)
 {
-  /* A small initial value must not cancel against the first field. */
+  /* The initial value is mixed first. Otherwise it would be combined with the first field by a
+   * plain XOR, and small changes of both could cancel out. */
   hash = mix (hash, G_MAXUINT32);
   for (const HwField *field = fields; field->key != NULL; field++)
     if (field->type == HW_FIELD_STRING)

@@ -11,7 +11,9 @@
 
 /* --- Who sees a subscription ----------------------------------------------------------------- */
 
-/* The owner of one over HTTP is a principal, which never looks like a unique name. */
+/* A subscription is visible to its owner and to the managers of its bus. The @owner of a D-Bus
+ * subscription is the unique name of a connection. The @owner of an HTTP subscription is the name
+ * of a principal, which never looks like a unique name, so no peer can be mistaken for it. */
 static gboolean
 may_see (HwDBusDoor *door, const HwDBusPeer *peer, const char *bus, const char *owner)
 {
@@ -67,7 +69,8 @@ hw_dbus_subscription_resolve (HwDBusDoor *door,
   subscription = hw_engine_find_subscription (door->engine, number);
   if (subscription == NULL || !g_str_has_prefix (path, own_path))
     return NULL;
-  /* A stream can outlive the object of its subscription. */
+  /* A subscription that feeds a stream can outlive its D-Bus object, and then has no path any
+   * more. */
   if (is_over_dbus (subscription) && !g_hash_table_contains (door->objects, own_path))
     return NULL;
   *rest = path + strlen (own_path);

@@ -12,20 +12,19 @@ G_BEGIN_DECLS
 gboolean hw_dbus_subscription_is_visible (HwDBusDoor *door,
                                           const HwDBusPeer *peer,
                                           const HwSubscription *subscription);
-/* See HwDBusInterface. */
+/* Implements `may_watch` of HwDBusInterface for subscriptions. */
 gboolean hw_dbus_subscription_may_watch (HwDBusDoor *door,
                                          const HwDBusPeer *peer,
                                          const char *path,
                                          GVariant *properties);
 
-/* Returns: (transfer none) (nullable): the subscription at or above @path, if it is visible.
- * @rest: (out): what follows its own path. */
+/* Returns: (transfer none) (nullable): the subscription at or above @path, if @peer may see it.
+ * @rest: (out): the part of @path after the path of the subscription. */
 HwSubscription *hw_dbus_subscription_resolve (HwDBusDoor *door,
                                               const HwDBusPeer *peer,
                                               const char *path,
                                               const char **rest);
-/* Adds to the set @children the nodes below the path of @call that lead to subscriptions over HTTP.
- */
+/* Adds to the set @children the nodes below the path of @call that lead to HTTP subscriptions. */
 void hw_dbus_subscription_add_children (const HwDBusCall *call, GHashTable *children);
 
 void hw_dbus_subscription_add_properties (HwSubscription *subscription,

@@ -1,4 +1,9 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* A watched path is a Subject, and a connection that watches paths is a Watcher. Once a second, a
+ * round polls every subject. Each change that it finds gets the next serial number, and the tree
+ * `changes` has every subject under the serial of its latest change. A watcher is only a cursor in
+ * that tree, so no signals pile up for a connection that does not read. The work of a round is
+ * spread over turns of the main loop. */
 #include "config.h"
 
 #include "dbus/watches.h"
@@ -9,39 +14,41 @@
 
 #define ROUND_MS 1000
 
-/* The work of one turn of the main loop, in looks at an object that has not changed. Reading an
- * object or sending a signal takes about WORK_OF_CHANGE times as long. */
+/* The budget for one turn of the main loop. One unit is the work of checking an object that has not
+ * changed. Reading an object or sending a signal costs about WORK_OF_CHANGE units. */
 #define WORK_PER_TURN  4096
 #define WORK_OF_CHANGE 64
 
-/* The memory of the watches of all connections and of one. A watch is charged for its subject, even
- * if it shares that. */
+/* The memory limits for the watches of all connections and of one connection. A watch is charged
+ * for the whole of its subject, even if other watches share that subject. */
 #define BYTES_MAX         (64 * 1024 * 1024)
 #define WATCHER_BYTES_MAX (16 * 1024 * 1024)
 #define WATCH_BYTES       384
 
-/* No bus or group has a longer path, and each round decodes the watched ones. */
+/* Longer paths are not watched. No bus or group has one, and each round decodes all watched
+ * paths. */
 #define PATH_BYTES_MAX 2048
 
-/* A watched path. It can precede and outlive its object, because a proxy can. */
+/* A watched path. It can exist before its object is created and after it is gone, because a
+ * client's proxy can too. */
 typedef struct
 {
   char *path; /* owned */
   const HwDBusInterface *interface;
   GVariant *snapshot; /* owned; NULL if there has been no object yet */
   guint64 fingerprint;
-  guint n_watches; /* without the watchers of all managed objects */
+  guint n_watches; /* not counting the watchers of all managed objects */
   gboolean is_gone;
-  gboolean is_awaited;     /* a watcher has found no object, and so has none of its properties */
+  gboolean is_awaited;     /* a watcher found no object here, and so lacks all its properties */
   guint64 serial;          /* of its latest change; 0: none */
   guint64 previous_serial; /* of the change before */
-  guint64 added_serial;    /* of the change that tells all its properties */
-  guint64 changed;         /* the properties of the latest change */
+  guint64 added_serial;    /* of the change after which watchers need all properties */
+  guint64 changed;         /* the set of properties that the latest change affected */
   guint64 ever_changed;
   GList link;
 } Subject;
 
-/* A connection. It is a cursor in the list of changes, so nothing piles up if it does not read. */
+/* A connection that watches objects. */
 typedef struct
 {
   HwDBusWatches *watches; /* borrowed, outlives self */
@@ -51,10 +58,11 @@ typedef struct
   GHashTable *subjects; /* owned: Subject (borrowed) → the bytes that it was charged */
   gboolean wants_managed;
   guint64 cursor;   /* the serial of the last change that was examined */
-  guint64 complete; /* the cursor when it last had every change */
-  guint64 denied;   /* the last change that the rules of `generation` have hidden; 0: none */
+  guint64 complete; /* the value of `cursor` when it last reached the end of the changes */
+  guint64 denied;   /* the last change that the access rules of `generation` have hidden; 0: none */
   guint generation;
-  guint64 purged;       /* `n_gone` when it last dropped its subjects that are gone */
+  /* The value of `n_gone` when it last dropped its watches of gone subjects. */
+  guint64 purged;
   gboolean has_awaited; /* it may watch paths that have no object yet */
   GList link;
 } Watcher;
@@ -71,9 +79,9 @@ struct _HwDBusWatches
   guint64 serial;
   guint64 n_gone;
   guint n_wanting_managed;
-  guint n_unpolled; /* subjects in this round */
-  guint n_unserved; /* watchers that may have something to get */
-  int work;         /* that is left in this turn */
+  guint n_unpolled; /* the subjects that this round has yet to poll */
+  guint n_unserved; /* the watchers that may still be owed a signal */
+  int work;         /* the budget that is left in this turn */
   guint round;      /* source, while there are subjects */
   guint turn;       /* source */
 };
@@ -89,7 +97,7 @@ wake (HwDBusWatches *self)
     self->turn = g_idle_add_full (G_PRIORITY_DEFAULT, on_turn, self, NULL);
 }
 
-/* Returns: the first element, which becomes the last. */
+/* Moves the first element of @queue to its end, and returns it. */
 static gpointer
 rotate (GQueue *queue)
 {
@@ -154,7 +162,7 @@ ensure_subject (HwDBusWatches *self, const char *path, const HwDBusInterface *in
   return subject;
 }
 
-/* @properties: (nullable): NULL to read them. */
+/* Takes a new snapshot of @object. @properties: (nullable): NULL to read them from @object. */
 static Subject *
 track (HwDBusWatches *self, HwDBusObject *object, GVariant *properties)
 {
@@ -204,7 +212,8 @@ note_gone (HwDBusWatches *self, Subject *subject)
     return;
   last = hw_dbus_snapshot_replace (subject->snapshot, "State", state);
   set_snapshot (self, subject, last);
-  /* Each watcher drops its watch when it comes to this change. */
+  /* Note a change even if the state was already the final one, because each watcher drops its watch
+   * when its cursor reaches this change. */
   if (subject->serial == serial)
     note_change (self, subject, 0);
 }
@@ -339,8 +348,8 @@ make_room (Watcher *watcher, gsize bytes, gboolean exists, GError **error)
   return check_room (watcher, bytes, error);
 }
 
-/* @properties: NULL if there is no object yet. Returns: (nullable): the subject at @path, or NULL
- * if @peer has no room to watch it. */
+/* Makes @peer watch @path. @properties: NULL if there is no object yet. Returns: (nullable): the
+ * subject at @path, or NULL if @peer has no room to watch it. */
 static Subject *
 watch (HwDBusWatches *self,
        HwDBusPeer *peer,
@@ -356,7 +365,8 @@ watch (HwDBusWatches *self,
   gsize charged = GPOINTER_TO_SIZE (g_hash_table_lookup (watcher->subjects, subject));
   g_autoptr (GError) error = NULL;
 
-  /* An existing watch is never refused, and one that was charged an estimate gets the rest back. */
+  /* An existing watch is never refused, so its charge does not grow. The charge does shrink if it
+   * was an estimate for an object that did not exist yet. */
   if (charged > 0)
     bytes = MIN (bytes, charged);
   else if (make_room (watcher, bytes, properties != NULL, &error))
@@ -387,7 +397,8 @@ get_untold (const Watcher *watcher, const Subject *subject)
   return subject->previous_serial > watcher->complete ? subject->ever_changed : subject->changed;
 }
 
-/* Returns: FALSE if the signal has to wait until the watcher has read more. */
+/* Sends PropertiesChanged for @subject, if @watcher watches it and may read it. Returns: FALSE if
+ * the signal has to wait until the watcher has read more. */
 static gboolean
 tell (HwDBusWatches *self, Watcher *watcher, Subject *subject)
 {
@@ -412,11 +423,13 @@ tell (HwDBusWatches *self, Watcher *watcher, Subject *subject)
                             g_variant_new ("(s@a{sv}as)", interface->info->name, values, NULL));
 }
 
-/* Returns: FALSE if the work of this turn was not enough. */
+/* Sends @watcher the changes after its cursor. Returns: FALSE if the budget of this turn ran out
+ * first. */
 static gboolean
 serve (HwDBusWatches *self, Watcher *watcher)
 {
-  /* New rules may allow what it has missed. */
+  /* The access rules have changed, and may now allow changes that were hidden from the watcher. So
+   * it starts again from the first change. */
   if (watcher->denied != 0 && watcher->generation != self->door->engine->rights.generation)
     {
       watcher->denied = 0;
@@ -545,7 +558,8 @@ hw_dbus_watches_introduce (HwDBusWatches *self, HwDBusObject *object)
       (self->n_wanting_managed == 0 && !g_hash_table_contains (self->by_path, object->path)))
     return;
   subject = track (self, object, NULL);
-  /* On the system bus, InterfacesAdded has only the name. */
+  /* On the system bus, InterfacesAdded carries only the name, so the watchers get the other
+   * properties with PropertiesChanged. */
   if (!self->door->is_session)
     note_added (self, subject);
 }

@@ -18,25 +18,28 @@ void hw_dbus_watches_free (HwDBusWatches *self);
 
 /* The functions below do nothing if @self is NULL. */
 
-/* @peer has read all or one of @properties. At a limit, the journal is told that no watch begins.
- */
+/* Starts a watch, because @peer has read one or all of the @properties of @object. If a memory
+ * limit prevents the watch, that is reported in the journal. */
 void hw_dbus_watches_add (HwDBusWatches *self,
                           HwDBusPeer *peer,
                           HwDBusObject *object,
                           GVariant *properties);
-/* @call, a method of Properties, has found no object of @interface. If it wanted to read one, its
- * sender watches the path, and gets all properties when there is an object. */
+/* To be called when @call, a method of the Properties interface, has found no object of @interface.
+ * If it was a read, its sender watches the path, and gets all properties once an object exists
+ * there. */
 void hw_dbus_watches_await (HwDBusWatches *self,
                             const HwDBusCall *call,
                             const HwDBusInterface *interface);
 
-/* GetManagedObjects() calls the first for each object of its reply, and then the second. */
+/* GetManagedObjects() calls hw_dbus_watches_track() for each object in its reply, which takes a
+ * snapshot. It then calls hw_dbus_watches_add_managed(), which makes @peer watch all managed
+ * objects. */
 void hw_dbus_watches_track (HwDBusWatches *self, HwDBusObject *object, GVariant *properties);
 void hw_dbus_watches_add_managed (HwDBusWatches *self, HwDBusPeer *peer);
-/* InterfacesAdded has been sent for @object. */
+/* To be called after InterfacesAdded has been sent for @object. */
 void hw_dbus_watches_introduce (HwDBusWatches *self, HwDBusObject *object);
 
-/* Reads @object if it is watched. It is only borrowed for the call. */
+/* Looks for changes of @object if it is watched. @object is only borrowed for the call. */
 void hw_dbus_watches_update (HwDBusWatches *self, HwDBusObject *object);
 
 G_END_DECLS
