@@ -25,8 +25,8 @@ get_tokens (HwHttpRequest *request)
   return request->context->settings.tokens;
 }
 
-/* Returns: (transfer full): the token that the path names; "" for `/token`, that of our own user.
- */
+/* Returns: (transfer full): the name of the token in the path. For `/token` it is "", which stands
+ * for the token of the user that runs headwayd. */
 static char *
 dup_name (HwHttpRequest *request)
 {
@@ -152,7 +152,8 @@ serve_count (HwHttpRequest *request, GError **error)
   return TRUE;
 }
 
-/* The file's permissions decide who can read the token itself. */
+/* Answers with the path of the token file only, so the permissions of that file decide who can read
+ * the token itself. */
 static gboolean
 serve_token_file (HwHttpRequest *request, GError **error)
 {
@@ -223,7 +224,9 @@ static const HwHttpRoute routes[] = {
   { NULL },
 };
 
-/* A proxy lends its named token to every visitor, and --http-auth=none lets in every local user. */
+/* Accepts only a local process or the token of the user that runs headwayd. A named token is not
+ * enough, because a proxy may add it to the requests of every visitor. Neither is --http-auth=none,
+ * which lets in every local user. */
 static gboolean
 check_administrator (HwHttpRequest *request, GError **error)
 {

@@ -78,7 +78,8 @@ hw_http_backup_serve (HwHttpRequest *request, GError **error)
   const char *directory = request->context->settings.state_dir;
   g_autoptr (GTask) task = NULL;
 
-  /* The engine refuses these without touching the descriptor. */
+  /* The engine refuses both cases without touching the descriptor, so no file is needed to get its
+   * error. */
   if (!request->caller.may_all || directory == NULL)
     {
       hw_engine_back_up (request->context->engine, &request->caller, -1, hw_clock_now (), on_copied,

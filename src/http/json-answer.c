@@ -30,8 +30,8 @@ generate (JsonNode *root)
 
   json_generator_set_root (generator, root);
   json_generator_to_gstring (generator, json);
-  /* json-glib 1.6 leaves U+001F unescaped, which is invalid. The byte can only be in a string.
-   * g_string_replace() would take quadratic time. */
+  /* json-glib 1.6 leaves U+001F unescaped, which is invalid JSON. That byte can only occur in a
+   * string, so every occurrence is escaped here. g_string_replace() would take quadratic time. */
   parts = g_strsplit (json->str, "\x1f", -1);
   g_string_assign (json, parts[0]);
   for (guint i = 1; parts[i] != NULL; i++)

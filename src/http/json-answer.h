@@ -10,13 +10,14 @@ G_BEGIN_DECLS
 
 /* Sets a string member. @text may be any bytes; those that are not UTF-8 become U+FFFD. */
 void hw_json_answer_set_text (JsonObject *object, const char *name, const char *text);
-/* @strings: (nullable): their bytes are taken as they are. */
+/* Sets a member to an array of @strings, (nullable). Invalid UTF-8 in them is not replaced. */
 void hw_json_answer_set_strv (JsonObject *object, const char *name, const char *const *strings);
 
-/* These return (transfer full) JSON on one line, with the members in the order of setting. */
+/* These functions return (transfer full) JSON on one line, with the members in the order in which
+ * they were set. */
 GString *hw_json_answer_format (JsonObject *object);
 GString *hw_json_answer_format_array (JsonArray *array);
-/* An object whose only member is @text, as in hw_json_answer_set_text(). */
+/* Formats an object whose only member is @name, set as by hw_json_answer_set_text(). */
 GString *hw_json_answer_format_text (const char *name, const char *text);
 
 G_END_DECLS

@@ -16,8 +16,9 @@ typedef struct
   HwLinePublisher *publisher; /* owned */
   guint64 published;
   guint64 duplicates;
-  guint64 scheduled;        /* of `published` */
-  guint64 token_expires_ms; /* 0 unless a scheduled line is due after that */
+  guint64 scheduled; /* how many of `published` were scheduled for later */
+  /* When the caller's token expires, if a scheduled line is due after that; else 0. */
+  guint64 token_expires_ms;
   guint64 first_id;
   guint64 last_id;
   guint64 failed_line;
@@ -49,7 +50,7 @@ static const HwField success_fields[] = {
   { NULL },
 };
 
-/* These follow the members of the error. */
+/* In an error response, these members follow those of the error. */
 static const HwField failure_fields[] = {
   { "line", HW_FIELD_UINT64, AT (failed_line) },
   { "published", HW_FIELD_UINT64, AT (published) },

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Publishes a request body of NDJSON, which has one event on each line. */
 #pragma once
 
 #include "http/request.h"

@@ -19,14 +19,15 @@
 /* Room for the members of a page other than its events and gaps. */
 #define PAGE_SLACK 256
 
-/* Events in one turn of the main loop. A take without an event has looked at many that do not
- * match, and ends the turn. */
+/* The most events that are read in one turn of the main loop. If the subscription returns no event,
+ * it has examined many that do not match, and that ends the turn too. */
 #define TURN_EVENTS (8 * HW_DISPATCH_EVENTS)
 
-/* Nothing wakes a reader when the store that it waits for is given up. */
+/* How often a page that waits for the store checks whether the store has become unreadable. It has
+ * to poll, because nothing wakes a reader when that happens. */
 #define STORE_CHECK_US G_USEC_PER_SEC
 
-/* How long a page waits for room among the unread answers, and how often it looks for that. */
+/* How long a page waits for room in the quota of unread answers, and how often it checks. */
 #define ROOM_WAIT_US  (10 * G_TIME_SPAN_SECOND)
 #define ROOM_CHECK_US (50 * G_TIME_SPAN_MILLISECOND)
 /* Room for the header of the answer. */
@@ -43,10 +44,11 @@ typedef struct
   GString *gaps;                /* owned: elements of an array */
   guint64 room;                 /* events that still fit */
   guint64 next_id;              /* the following page starts after this */
-  HwClaim unread;               /* the events count as an unread answer between turns */
-  HwClaim growth;               /* lets the page grow beyond a small answer */
-  gsize blocking_size;          /* of the next event, while that needs such a claim */
-  gint64 room_until_us;         /* when the wait for that claim ends; 0: it has not begun */
+  HwClaim unread;               /* charges `events` as an unread answer between turns */
+  HwClaim growth;               /* reserves room for the page to grow beyond a small answer */
+  /* The size of the next event, while it cannot be added without `growth`; else 0. */
+  gsize blocking_size;
+  gint64 room_until_us; /* when the wait for `growth` ends; 0: it has not begun */
   gint64 wait_until_us;
   gboolean is_caught_up; /* the stored events have all been read */
   gboolean is_full;      /* another event matches, but does not fit */
@@ -124,9 +126,12 @@ add_notice (Page *self, const HwDelivery *delivery)
     }
 }
 
-/* If all pages of a crowd grew at once, they would use up the quota before any is complete. So a
- * page stays a small answer until there is room for all of it. After ROOM_WAIT_US it goes on
- * regardless, and is refused if it really does not fit. */
+/* Tries to reserve room for a full page, once the next event no longer fits a small answer.
+ * Returns: whether the page has to keep waiting for that room.
+ *
+ * If the pages of many readers grew at once, they would use up the quota of unread answers before
+ * any of them is complete. So a page stays small until there is room for all of it. After
+ * ROOM_WAIT_US it goes on regardless, and is refused if it really does not fit. */
 static gboolean
 is_blocked (Page *self, gint64 now_us)
 {
@@ -147,16 +152,18 @@ is_blocked (Page *self, gint64 now_us)
 static gsize
 get_size_max (const Page *self)
 {
-  /* The notice at the end of the replay needs room to be taken, but is no part of the answer. */
+  /* The notice at the end of the replay is not part of the answer, but the subscription delivers it
+   * only if it fits this size. */
   gsize max = HW_HTTP_SMALL_ANSWER_MAX + HW_NOTICE_SIZE_MAX;
 
-  /* A page that has all its events only looks whether there is another one. */
+  /* No limit is needed once the page has asked for room, or if it has all its events and only
+   * checks whether another one follows. */
   if (self->room_until_us > 0 || self->room == 0)
     return G_MAXSIZE;
   return max - MIN (self->events->len + self->gaps->len, max - 1);
 }
 
-/* Returns: whether more is ready for the next turn. */
+/* Adds events to the page for one turn. Returns: whether more are ready for the next turn. */
 static gboolean
 fill (Page *self)
 {
@@ -207,7 +214,8 @@ respond (Page *self)
   hw_http_request_answer (self->request, 200, json);
 }
 
-/* FALSE: the page cannot be kept until the next turn. */
+/* Charges the events of the page to the quota of unread answers. Returns: FALSE if they do not fit,
+ * so that the page cannot be kept until the next turn. */
 static gboolean
 claim_events (Page *self, GError **error)
 {
@@ -295,7 +303,7 @@ subscribe (HwHttpRequest *request, const HwSubscribeOptions *options)
   return subscription;
 }
 
-/* @limit: (inout): has the default. */
+/* @limit: (inout): is left as it is if the query has no parameter `limit`. */
 static gboolean
 read_limit (const HwHttpQuery *query, guint64 *limit, GError **error)
 {

@@ -5,7 +5,7 @@
 
 G_BEGIN_DECLS
 
-/* The reads that end with one JSON response. */
+/* The routes that read a bus and answer with one JSON response instead of a stream. */
 
 /* Serves `GET /bus/{bus}/log` with one page of stored events. */
 void hw_http_log_handle (HwHttpRequest *request);

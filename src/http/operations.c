@@ -12,11 +12,11 @@
 /* Enough for the longest list of receipts in indented JSON. */
 #define BODY_BYTES_MAX ((gsize) 512 * 1024)
 
-/* The segments of the path `/bus/{bus}/groups/{group}`. */
+/* Indexes into the segments of the path `/bus/{bus}/groups/{group}`. */
 #define FIRST_SEGMENT 2
 #define GROUP_SEGMENT 3
 
-/* The state of a request, which owns it. */
+/* The operation that an HTTP request is running. The request owns it. */
 typedef struct
 {
   HwOperationId id;
@@ -38,8 +38,8 @@ call_free (gpointer data)
   g_free (self);
 }
 
-/* Returns: whether the jobs of @reply, an answer to a take, go back to their group, because the
- * caller leaves too many answers unread. */
+/* Gives the jobs of @reply, the answer to a take, back to their group if the caller has left too
+ * many answers unread. Returns: whether it has done so. */
 static gboolean
 give_back_unread (HwHttpRequest *request, const HwReply *reply)
 {
@@ -85,7 +85,8 @@ on_reply (const HwReply *reply, const GError *error, gpointer user_data)
     }
 }
 
-/* A job that was handed to a client that has left would be stuck until its lease expires. */
+/* Cancels a long poll when its client hangs up, because a job that was handed to that client would
+ * be stuck until its lease expires. */
 static void
 on_hang_up (HwHttpRequest *request)
 {
@@ -109,7 +110,8 @@ serve (HwHttpRequest *request)
   G_GNUC_UNUSED g_autoptr (GPtrArray) strings = NULL;
   g_autoptr (GError) error = NULL;
   g_auto (HwRequest) decoded = { 0 };
-  /* A client may send back the description of a group, counters and all. */
+  /* A client may send back the description of a group as it got it, so the members that are not
+   * options, such as counters, are ignored. */
   const HwField *ignored = call->id == HW_OPERATION_PUT_GROUP ? hw_group_fields : NULL;
   HwJson json;
 
@@ -126,7 +128,8 @@ serve (HwHttpRequest *request)
       hw_http_request_answer_error (request, error);
       return;
     }
-  /* A long poll ends with its request. Any other operation keeps the request until the reply. */
+  /* A long poll is cancelled when its request is freed, so it holds no reference. Any other
+   * operation keeps the request alive until the reply. */
   call->reply_to =
     (HwReplyTo){ on_reply, is_long_poll (call) ? request : hw_http_request_ref (request) };
   hw_engine_request (request->context->engine, &request->caller, bus, &decoded, hw_clock_now (),

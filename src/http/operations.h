@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* The HTTP routes of the operations on consumer groups and scheduled events. */
 #pragma once
 
 #include "http/request.h"

@@ -14,7 +14,7 @@
 #define NAME_CHARACTERS G_CSET_A_2_Z G_CSET_a_2_z G_CSET_DIGITS "._~-"
 
 #define WAIT_US_DEFAULT ((gint64) 20 * G_USEC_PER_SEC)
-/* The time from a response to the next request. */
+/* The time that a client has from a response to its next poll, before its presence ends. */
 #define GRACE_US ((gint64) 5 * G_USEC_PER_SEC)
 
 typedef struct
@@ -118,7 +118,8 @@ on_due (gpointer owner, HwInstant now)
     end_entry (self);
 }
 
-/* Runs when the poll ends in any way but answer_poll(): its client is gone, or its token is. */
+/* Ends the presence when its poll ends other than through answer_poll(), which means that the
+ * client is gone or its token is no longer valid. */
 static void
 on_poll_ended (gpointer data)
 {
@@ -135,7 +136,9 @@ refuse_poll (HwHttpRequest *request)
   hw_http_request_answer_text (request, 503, "unavailable", "the presence has ended");
 }
 
-/* A renewed token has the account of the old one, whose values are gone. */
+/* Returns: (nullable): the caller's presence @name. If the token that created the presence is no
+ * longer valid, this ends it and returns NULL. That case arises because a renewed token has the
+ * same account as the old one, whose transient values are gone. */
 static Entry *
 find_entry (HwHttpRequest *request, const char *name)
 {
@@ -184,7 +187,8 @@ serve_poll (HwHttpRequest *request, GError **error)
       hw_http_request_answer (request, 201, NULL);
       return TRUE;
     }
-  /* The client has given up the earlier poll, and its connection may take long to say so. */
+  /* A second poll means that the client has given up the first, even though the connection of the
+   * first may take long to close. */
   if (self->request != NULL)
     answer_poll (self);
   self->request = request;

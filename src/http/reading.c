@@ -8,7 +8,8 @@
 #include "wire/json-body.h"
 #include "wire/resync.h"
 
-/* Two parameters have an error code of their own. @parameter: (nullable). Returns: FALSE. */
+/* Answers @request with @error. An error in @parameter, (nullable), gets a code of its own if that
+ * is `mode` or `maxQueued`. Returns: FALSE. */
 static gboolean
 refuse (HwHttpRequest *request, const char *parameter, const GError *error)
 {

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Parses the subscribe options of the HTTP routes that read a bus. */
 #pragma once
 
 #include "engine/reading/request.h"

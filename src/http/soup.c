@@ -5,7 +5,8 @@
 
 #include <string.h>
 
-/* The request that SoupServer is reading. Its streams never block, so there is one at a time. */
+/* The request that SoupServer is reading. Its streams are in memory and never block, so there is
+ * only one exchange at a time. */
 typedef struct
 {
   HwHttpRequest *request; /* borrowed */
@@ -15,12 +16,15 @@ typedef struct
 
 #define EXCHANGE_KEY "headway-exchange"
 
-/* Each line costs SoupServer a microsecond, and headwayd has read those that matter. */
+/* The most header lines that are passed to SoupServer. Each line costs it a microsecond, and
+ * headwayd has already read the lines that matter. */
 #define LINES_MAX 128
 
 /* --- The request ----------------------------------------------------------------------------- */
 
-/* libsoup 3.2 refuses an absolute `https://` target, and GUri a stray percent sign. */
+/* Appends the request target as an escaped path and query. The original cannot be passed on,
+ * because libsoup 3.2 refuses an absolute `https://` target, and GUri refuses a stray percent
+ * sign. */
 static void
 append_target (GString *block, const HwHttpHeader *header)
 {
@@ -45,8 +49,8 @@ is_field (const char *line, const char *name)
   return g_ascii_strncasecmp (line, name, strlen (name)) == 0 && line[strlen (name)] == ':';
 }
 
-/* A subscription has no use for a body, and SoupServer would wait for it. Returns: (transfer full).
- */
+/* Returns: (transfer full): the request header for SoupServer to read. The fields that announce a
+ * body are left out, because a subscription has no use for one and SoupServer would wait for it. */
 static GBytes *
 build_block (const HwHttpHeader *header)
 {
@@ -55,8 +59,9 @@ build_block (const HwHttpHeader *header)
   guint n_lines = 0;
 
   append_target (g_string_append_c (block, ' '), header);
-  /* headwayd has checked the host. Each version of SoupServer refuses others of those that clients
-   * of a Unix socket send, such as `/run/http.sock` and `localhost:None`. */
+  /* headwayd has already checked the host, so a fixed one is passed on. Clients of a Unix socket
+   * send hosts such as `/run/http.sock` and `localhost:None`, and each version of SoupServer
+   * refuses different ones. */
   g_string_append_printf (block, " HTTP/1.%d\r\nHost: localhost\r\n", header->is_old ? 0 : 1);
   for (const char *end; (end = strchr (line, '\n')) != NULL && n_lines++ < LINES_MAX;
        line = end + 1)
@@ -88,7 +93,8 @@ on_request (SoupServer *server,
   self->is_accepted =
     self->handler (self->request, soup_server_message_get_response_headers (message));
   soup_server_message_set_status (message, SOUP_STATUS_OK, NULL);
-  /* Any later, SoupServer would have begun the body, which on HTTP/1.0 ends with the connection. */
+  /* The connection is taken as soon as the header is written. Any later, SoupServer would have
+   * begun the body, and with HTTP/1.0 it ends a body by closing the connection. */
   g_signal_connect (message, "wrote-headers", G_CALLBACK (steal), NULL);
 }
 

@@ -15,9 +15,9 @@ G_BEGIN_DECLS
  */
 typedef gboolean (*HwSoupHandler) (HwHttpRequest *request, SoupMessageHeaders *response);
 
-/* Has the SoupServer of the context read @request, call @handler and write the response header, and
- * then takes the connection from it. Returns: (transfer full) (nullable): that header; NULL if
- * @request is answered. */
+/* Lets the SoupServer of the context read @request, call @handler and write the response header,
+ * and then takes the connection away from the SoupServer. Returns: (transfer full) (nullable): the
+ * response header; NULL if @request has already been answered. */
 GString *hw_soup_serve (HwHttpRequest *request, HwSoupHandler handler);
 
 G_END_DECLS

@@ -13,10 +13,10 @@
 
 #include <string.h>
 
-/* RFC 9110, section 5.6.2. */
+/* The characters of a header name, from RFC 9110, section 5.6.2. */
 #define HEADER_NAME_CHARACTERS G_CSET_A_2_Z G_CSET_a_2_z G_CSET_DIGITS "!#$%&'*+-.^_`|~"
 
-/* Besides those of hw_publish_topic_fields. */
+/* The query parameters that this route accepts besides those of hw_publish_topic_fields. */
 static const char *const parameters[] = { "header", "presence", NULL };
 
 /* What the URL and the headers say about the event. */
@@ -50,7 +50,8 @@ has_json_type (HwHttpRequest *request)
   return g_str_equal (lower, "application/json") || g_str_has_suffix (lower, "+json");
 }
 
-/* Escapes can make @text six times as long, so an event that would be refused is not made. */
+/* Appends @text to @data as a JSON string. Escapes can make it six times as long, so its size is
+ * checked first, to avoid building an event that would be refused. */
 static gboolean
 append_text (HwHttpRequest *request, GString *data, const char *text, gsize length, GError **error)
 {
@@ -59,7 +60,8 @@ append_text (HwHttpRequest *request, GString *data, const char *text, gsize leng
   gsize cost = hw_json_measure_string (text, length) + strlen (draft->topic) +
                (draft->meta->len > 0 ? draft->meta->len + 1 : 0);
 
-  /* The engine's own error would name event-max-bytes, which cannot help here. */
+  /* This error is made here because the engine's would name event-max-bytes, and raising that
+   * setting cannot help. */
   if (cost > HW_EVENT_CEILING)
     {
       hw_set_error_with_limit (error, HW_ERROR_TOO_LARGE, HW_EVENT_CEILING,
@@ -108,8 +110,9 @@ append_raw (HwHttpRequest *request, GString *data, GError **error)
   return append_text (request, data, encoded, strlen (encoded), error);
 }
 
-/* UTF-16 can be valid UTF-8 by accident. Some libraries label all text as Latin-1, which is
- * harmless for ASCII. */
+/* Refuses a body that declares another charset than UTF-8, or contains a NUL byte. Validation alone
+ * would not do, because UTF-16 can be valid UTF-8 by accident. A body of pure ASCII may declare a
+ * charset such as Latin-1, because some libraries label all text that way. */
 static gboolean
 check_encoding (HwHttpRequest *request, const char *text, gsize length, GError **error)
 {
@@ -133,7 +136,8 @@ check_encoding (HwHttpRequest *request, const char *text, gsize length, GError *
   return FALSE;
 }
 
-/* `curl -d` labels every body as a form, so the content type cannot rule out JSON. */
+/* Appends the body to @data as JSON, or else as a string. `curl -d` labels every body as a form, so
+ * JSON is tried whatever the content type is. */
 static gboolean
 append_data (HwHttpRequest *request, GString *data, GError **error)
 {
@@ -181,7 +185,9 @@ publish_body (HwHttpRequest *request)
   publication.meta_length = meta != NULL ? strlen (meta) : 0;
   publication.data = data->str;
   publication.data_length = data->len;
-  /* A sender knows only the size of its body. A larger one may still fit without its blanks. */
+  /* A sender knows only the size of its body, so a body within event-max-bytes may grow up to
+   * HW_EVENT_CEILING when it is encoded. A larger body is still accepted if it fits the setting
+   * once the whitespace is removed from its JSON. */
   hw_http_publish_one (request, &publication, &draft->options.batch,
                        request->body->len <= max ? HW_EVENT_CEILING : max);
 }
@@ -194,8 +200,9 @@ is_header_name (const char *name)
   return *name != '\0' && name[strspn (name, HEADER_NAME_CHARACTERS)] == '\0';
 }
 
-/* The sender chooses the headers to copy and may be able to read the event. It must not learn the
- * token or the addresses that a proxy adds on the way. */
+/* Whether the header @name must never be copied into an event. The sender chooses the headers to
+ * copy and may be able to read the event, but it must not learn the token or the addresses that a
+ * proxy adds on the way. */
 static gboolean
 is_private_header (const char *name)
 {
@@ -263,10 +270,12 @@ read_key (HwHttpRequest *request, Draft *draft, GError **error)
   value = hw_http_header_dup_field (&request->header, name);
   if (value == NULL || *value == '\0')
     return TRUE;
-  /* A third party cannot be told which characters to use. */
+  /* The sender may be a third party that cannot be told which characters a key may have. So a value
+   * that is not a valid key is replaced with its hash. */
   id = hw_key_check (value, NULL) ? g_steal_pointer (&value)
                                   : g_compute_checksum_for_string (G_CHECKSUM_SHA256, value, -1);
-  /* For an event that replaces another, the key is a name and nothing is compared. */
+  /* The key of an event that replaces another or recurs is only a name, so the id is used as it is.
+   * Any other event gets a delivery key, under which a repetition only needs the same body. */
   options->key = draft->key = options->replaces || options->every_ms > 0 || options->cron != NULL
                                 ? g_strdup (id)
                                 : hw_key_new_for_delivery (id, draft->topic);
@@ -320,7 +329,8 @@ read_draft (HwHttpRequest *request, gboolean is_raw, Draft *draft, GError **erro
   return TRUE;
 }
 
-/* Refuses what no body could make valid, before any work is spent on one. */
+/* Refuses a request that would be invalid with any body, before any work is spent on reading the
+ * body. */
 static gboolean
 check_draft (HwHttpRequest *request, const Draft *draft, GError **error)
 {
@@ -367,7 +377,7 @@ hw_http_topics_handle (HwHttpRequest *request)
       hw_http_request_answer_error (request, error);
       return;
     }
-  /* Some senders try the URL before they accept it. */
+  /* Some webhook senders test the URL with GET or HEAD before they accept it. */
   if (is_probe)
     {
       hw_http_request_answer (request, 200, NULL);

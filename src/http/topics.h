@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Publishes requests whose topic is in the URL and whose body is the data, such as webhooks. */
 #pragma once
 
 #include "http/request.h"

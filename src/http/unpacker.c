@@ -8,8 +8,9 @@
 
 #include <gio/gio.h>
 
-/* NDJSON has no size limit, and blank lines no rate limit. So that a small body cannot cause
- * minutes of work, only the size of a batch may be unpacked at a higher ratio than this. */
+/* A body of NDJSON has no size limit, and blank lines have no rate limit, so a small compressed
+ * body could cause minutes of work. To prevent that, the output may be at most HW_BATCH_BYTES_MAX
+ * plus this many times the size of the input. */
 #define RATIO_MAX 100
 
 /* The low bits of the first byte of the zlib format (RFC 1950). */
@@ -17,8 +18,9 @@
 
 struct _HwHttpUnpacker
 {
-  GConverter *converter; /* owned, nullable: before the first byte, and after the end of the data */
-  GByteArray *input;     /* owned */
+  /* Owned, nullable: NULL before the first byte and after the end of the data. */
+  GConverter *converter;
+  GByteArray *input; /* owned */
   gboolean is_gzip;
   guint64 n_read;
   guint64 n_written;

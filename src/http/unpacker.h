@@ -11,8 +11,9 @@ G_BEGIN_DECLS
 /**
  * HwHttpUnpacker:
  *
- * Undoes the Content-Encoding of one body, and belongs to its request. Input can grow a
- * thousandfold, so it waits here until the reader asks for the next piece of output.
+ * Decompresses one request body according to its Content-Encoding. The request owns it. The output
+ * can be a thousand times as large as the input, so the input is kept compressed until the reader
+ * asks for the next piece of output.
  */
 typedef struct _HwHttpUnpacker HwHttpUnpacker;
 
@@ -22,8 +23,8 @@ void hw_http_unpacker_free (HwHttpUnpacker *self);
 
 /* Precondition: hw_http_unpacker_read() has asked for input. */
 void hw_http_unpacker_feed (HwHttpUnpacker *self, const char *bytes, gsize length);
-/* @length: (inout): the room in @bytes, then the output, which may be none. Returns: FALSE if more
- * input is needed, or with @error. */
+/* @length: (inout): the room in @bytes, and afterwards the length of the output, which may be 0.
+ * Returns: FALSE without @error if more input is needed, and with @error on a failure. */
 gboolean hw_http_unpacker_read (HwHttpUnpacker *self, char *bytes, gsize *length, GError **error);
 /* Fails if the input has ended in the middle of the compressed data. */
 gboolean hw_http_unpacker_check_end (const HwHttpUnpacker *self, GError **error);
