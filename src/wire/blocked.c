@@ -16,7 +16,10 @@ count (gpointer data, HwLedger *sums)
     }
 }
 
-/* A begun frame is dropped only if no stream has most of its bytes in other frames. */
+/* Ends one blocked stream of @account, and returns the bytes that this frees. It prefers a stream
+ * that has most of its bytes in frames that are not begun, because the reader can then still get
+ * the rest of a partly written frame. Only if there is none does it end the oldest stream in the
+ * middle of a frame. */
 static guint64
 end (gpointer data, guint32 account, gint64 until_us)
 {

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Ends streams whose readers have stopped reading, when memory is short. */
 #pragma once
 
 #include "wire/writer.h"
 
 G_BEGIN_DECLS
 
-/* What the engine needs to hold blocked writers to memory-max-bytes. Its data is an HwStreamPool.
- */
+/* The functions with which the engine keeps blocked writers within memory-max-bytes. Their data is
+ * an HwStreamPool. */
 extern const HwBlockedStreams hw_stream_pool_blocked;
 
 G_END_DECLS

@@ -11,7 +11,8 @@
 /* Bytes for an `event:` line, an `id:` line and the beginning of a `data:` line. */
 #define HEAD_MAX (sizeof "event: \n" + MAX (HW_TOPIC_MAX, HW_TYPE_MAX) + HW_FRAME_HEAD_MAX)
 
-/* Returns: the number of bytes. Neither a topic nor a type can contain a line break. */
+/* Writes the lines before the data, and returns their length. @name needs no escaping, because
+ * neither a topic nor a type can contain a line break. */
 static gsize
 write_head (char *head, const char *name, guint64 resume_id, const char *epoch)
 {
@@ -29,7 +30,8 @@ write_head (char *head, const char *name, guint64 resume_id, const char *epoch)
   return (gsize) (hw_frame_write_head (to, NULL, resume_id, epoch) - head);
 }
 
-/* Every line break of SSE begins another `data:` line, so that @text cannot add a field. */
+/* Starts a new `data:` line at everything that Server-Sent Events treat as a line break, so that
+ * @text cannot inject a field. */
 static void
 append_lines (GString *body, const GString *text)
 {
@@ -49,7 +51,8 @@ append_lines (GString *body, const GString *text)
   g_string_append_len (body, line, end - line);
 }
 
-/* The JSON of an event is on one line, but keeps the white space that its publisher sent. */
+/* Appends a JSON string as its decoded text, and any other value as JSON. That JSON is already on
+ * one line, but may have white space around it from its publisher, which is removed. */
 static void
 append_data (GString *body, const HwEvent *event)
 {

@@ -8,15 +8,17 @@ G_BEGIN_DECLS
 /* The frames of `format=data`: the `event:` line has the topic, and the `data:` lines have the data
  * without its envelope. Notices are named `headway.TYPE`, and no topic may begin like that. */
 
-/* The frame that all readers of @event share. @cache: holds only such frames. (transfer full) */
+/* Returns: (transfer full): the frame that all readers of @event share. @cache: holds only frames
+ * of this format. */
 HwFrame *hw_data_frame_get (HwFrameCache *cache, HwEvent *event, const char *epoch);
 
-/* Like @shared, whose data is not copied, but with another position or name. @name: (nullable):
- * a valid type, which replaces the topic, or "" for no `event:` line. (transfer full) */
+/* Returns: (transfer full): a frame that shares the data of @shared, but has another position or
+ * name. @name: (nullable): a valid type, which replaces the topic, or "" for no `event:` line. */
 HwFrame *hw_data_frame_new_headed (
   HwFrame *shared, const HwEvent *event, guint64 resume_id, const char *epoch, const char *name);
 
-/* Adds the name to @ordinary, the frame of a notice or of `session_closed`. (transfer full) */
+/* Returns: (transfer full): a copy of @ordinary, the frame of a notice or of `session_closed`, with
+ * the line `event: headway.TYPE` in front. */
 HwFrame *hw_data_frame_new_notice (HwFrame *ordinary, const HwEvent *event);
 
 G_END_DECLS

@@ -20,12 +20,14 @@ typedef struct
 
 #define HW_PUBLISH_OPTIONS_INIT ((HwPublishOptions){ .batch = HW_BATCH_OPTIONS_INIT })
 
-/* Of Publish(), of PublishMany() as a whole, and of the routes `…/events` and `…/topics/`. */
+/* The options of Publish(), of PublishMany() as a whole, and of the routes `…/events` and
+ * `…/topics/`, in this order. */
 extern const HwField hw_publish_fields[];
 extern const HwField hw_publish_many_fields[];
 extern const HwField hw_publish_events_fields[];
 extern const HwField hw_publish_topic_fields[];
-/* Of the last with `raw=1`, where the other parameters belong to the sender of the webhook. */
+/* The options of `…/topics/` with `raw=1`, where all other parameters belong to the sender of the
+ * webhook. */
 extern const HwField hw_publish_raw_fields[];
 
 G_END_DECLS

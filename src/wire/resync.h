@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Translates gaps for the clients that expect the notice `state_resync_required`. */
 #pragma once
 
 #include "engine/reading/replay.h"

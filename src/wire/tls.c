@@ -31,8 +31,9 @@ struct _HwTls
 {
   gnutls_session_t session; /* owned, nullable */
   HwTlsIdentity *identity;  /* owned */
-  gboolean is_established;  /* and neither broken nor shut */
-  gboolean has_begun;       /* the handshake is over, one way or the other */
+  /* The handshake has succeeded, and the session is neither broken nor shut. */
+  gboolean is_established;
+  gboolean has_begun; /* the handshake has succeeded or failed */
 };
 
 /* --- Identities ----------------------------------------------------------------------------- */
@@ -207,7 +208,8 @@ is_for_servers (gnutls_x509_crt_t certificate)
   return n == 0;
 }
 
-/* The rest of the chain does not count, because clients may know a better path to their root. */
+/* Only the server's own certificate is checked. The rest of the chain does not count, because
+ * clients may know a better path to their root. */
 const char *
 hw_tls_identity_find_fault (const HwTlsIdentity *self)
 {

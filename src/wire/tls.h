@@ -23,24 +23,25 @@ void hw_tls_identity_unref (HwTlsIdentity *self);
 char *hw_tls_identity_describe (const HwTlsIdentity *self);
 /* Returns: seconds since 1970. */
 gint64 hw_tls_identity_get_expiry (const HwTlsIdentity *self);
-/* Why clients refuse the certificate now, such as "has expired". Returns: (static) (nullable). */
+/* Returns: (static) (nullable): why clients would refuse the certificate now, such as "has
+ * expired". */
 const char *hw_tls_identity_find_fault (const HwTlsIdentity *self);
 
 /* Whether the certificate is for the host name or IP address @host. */
 gboolean hw_tls_identity_covers (const HwTlsIdentity *self, const char *host);
 
-/* One session. */
+/* The TLS session of one connection. */
 typedef struct _HwTls HwTls;
 
 /* @fd: borrowed, outlives the session. Returns: (nullable): NULL if GnuTLS fails. */
 HwTls *hw_tls_new (HwTlsIdentity *identity, int fd);
 void hw_tls_free (HwTls *self);
 
-/* Bytes of the largest record. */
+/* The most bytes of data in one TLS record. */
 #define HW_TLS_RECORD_BYTES 16384
 
-/* Like recv(), and performs the handshake first. With room for HW_TLS_RECORD_BYTES, no data is left
- * in the session where poll() would not see it. */
+/* Like recv(), but performs the handshake first. If @size is at least HW_TLS_RECORD_BYTES, no data
+ * is left in the session, where poll() would not see it. */
 gssize hw_tls_recv (HwTls *self, void *bytes, gsize size);
 /* Like writev(). The next call has to start with the bytes that this one did not report as written,
  * because some of them may be encrypted already. */
