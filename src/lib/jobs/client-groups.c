@@ -30,7 +30,8 @@ create_resolve (HwOperationId operation,
   return hw_method_operation (operation, bus, group, request);
 }
 
-/* @reply: (transfer full): shows that the group exists. */
+/* Turns @call into the request that sets the options, now that @reply, (transfer full), has shown
+ * that the group exists. */
 static gboolean
 put_options (HwCall *call, GVariant *reply)
 {

@@ -8,9 +8,9 @@
 
 #include <glib/gi18n-lib.h>
 
-/* So many of the longest ids fit into the header of an HTTP request. */
+/* This many ids of the greatest length fit into the header of an HTTP request. */
 #define IDS_PER_REQUEST 512
-/* Short enough for the idle timeouts of proxies. */
+/* The longest time that one request waits. It is short enough for the idle timeouts of proxies. */
 #define WAIT_MS_MAX 20000
 
 static gboolean
@@ -19,8 +19,8 @@ is_selector (GVariant *selector)
   return selector == NULL || g_variant_is_of_type (selector, G_VARIANT_TYPE_VARDICT);
 }
 
-/* A URL cannot express every mistake, such as an empty list. @request: (transfer floating)
- * (nullable). */
+/* The request is checked here, because some mistakes, such as an empty list, cannot be expressed in
+ * a URL for headwayd to refuse. @request: (transfer floating) (nullable). */
 static HwCall *
 create_call (HwOperationId operation, const char *bus, GVariant *request)
 {
@@ -36,7 +36,8 @@ create_call (HwOperationId operation, const char *bus, GVariant *request)
 
 /* --- Lists ----------------------------------------------------------------------------------- */
 
-/* Puts the lowest of @ids into @request. Returns: (transfer full) (nullable): the others. */
+/* Puts the lowest IDS_PER_REQUEST of @ids into @request. Returns: (transfer full) (nullable): the
+ * remaining ids. */
 static GVariant *
 select_first_ids (GVariantDict *request, GVariant *ids)
 {
@@ -82,8 +83,9 @@ is_set (GVariant *page, const char *key)
   return g_variant_lookup (page, key, "b", &value) && value;
 }
 
-/* A wait repeats its request until the jobs are finished. It ends with one that does not wait,
- * because a request that times out may just have missed a commit. @reply: (transfer full). */
+/* Handles one @reply, (transfer full), and returns whether to send another request. A call that
+ * waits for jobs repeats its request until they are finished. It gives up only after a last request
+ * that does not wait, because a request that times out may just have missed a commit. */
 static gboolean
 take_page (HwCall *call, GVariant *reply)
 {
@@ -117,7 +119,7 @@ take_page (HwCall *call, GVariant *reply)
   return is_early || hw_call_add_page (call, g_variant_ref_sink (g_variant_dict_end (&page)));
 }
 
-/* @deadline_us: 0 for a plain list. */
+/* @deadline_us: until when to wait for the jobs to finish; 0 to list them without waiting. */
 static HwCall *
 create_list (const char *bus, GVariant *selector, gint64 deadline_us)
 {
@@ -127,7 +129,8 @@ create_list (const char *bus, GVariant *selector, gint64 deadline_us)
   GVariant *pending = ids != NULL ? select_first_ids (&request, ids) : NULL;
   HwCall *call;
 
-  /* Otherwise each early answer would have a page of the backlog. */
+  /* Select only failed jobs. Otherwise each answer before the jobs are finished would carry a page
+   * of unfinished ones. */
   if (deadline_us != 0 && ids == NULL && !g_variant_dict_contains (&request, "states"))
     g_variant_dict_insert_value (&request, "states", g_variant_new_parsed ("['failed']"));
   if (deadline_us != 0)
@@ -150,7 +153,8 @@ create_wait (const char *bus, GVariant *selector, int timeout_ms)
                         : g_get_monotonic_time () + timeout_ms * G_TIME_SPAN_MILLISECOND);
 }
 
-/* Gives the event the same form on both transports. Returns: (transfer floating). */
+/* Converts the event in @job to JSON text, so that it has the same form on both transports.
+ * Returns: (transfer floating). */
 static GVariant *
 convert_job (GVariant *job)
 {

@@ -65,14 +65,14 @@ create_cancel_of (const char *bus, const char *owner)
   return call;
 }
 
-/* A headwayd before 0.3 has only this operation. */
+/* The fallback for a headwayd before 0.3, which has only this operation for listing. */
 static void
 use_list_scheduled (HwCall *call)
 {
   hw_call_set_operation (call, HW_OPERATION_LIST_SCHEDULED);
 }
 
-/* One before 0.5 has no calendar events. */
+/* The fallback for a headwayd before 0.5, which has no calendar events. */
 static void
 use_find_scheduled (HwCall *call)
 {
@@ -101,7 +101,7 @@ create_list (const char *bus)
   return call;
 }
 
-/* @item: an element of a reply. Returns: (transfer full): the same as an `a{sv}`. */
+/* Returns: (transfer full): @item, an element of a reply, as an `a{sv}`. */
 static GVariant *
 to_dict (GVariant *item)
 {

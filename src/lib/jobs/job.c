@@ -10,8 +10,8 @@
 
 #include <glib/gi18n-lib.h>
 
-/* headwayd keeps less than this of each end, and a longer text could exceed the limit of a request.
- */
+/* Only this much of the start and of the end of a long reason is sent. headwayd keeps less than
+ * that, and a longer text could exceed the size limit of a request. */
 #define REASON_END_BYTES ((gsize) 4096)
 #define DELAY_MAX_MS     (60 * 60 * 1000)
 
@@ -219,7 +219,8 @@ headway_job_is_lease_lost (HeadwayJob *self)
 
 /* --- Progress --------------------------------------------------------------------------------- */
 
-/* headwayd would refuse the whole call, which carries other jobs too. */
+/* Checks a result or a progress value before it is sent. headwayd would refuse the whole call for
+ * an invalid value, and that call carries the updates of other jobs too. */
 static gboolean
 check_value (const char *name, const char *json, guint max_bytes, GError **error)
 {
@@ -264,7 +265,8 @@ headway_job_set_progress (HeadwayJob *self, const char *progress, GError **error
 
 /* --- Outcomes --------------------------------------------------------------------------------- */
 
-/* @nack: (transfer floating): NULL acknowledges. @result: (nullable). */
+/* @nack: (transfer floating): the options of Nack(), or NULL to acknowledge. @result:
+ * (nullable). */
 static void
 settle (HeadwayJob *self, GVariant *nack, const char *result)
 {
@@ -292,7 +294,7 @@ shorten_reason (const char *reason)
   return g_utf8_make_valid (text->str, -1);
 }
 
-/* @terms: (transfer floating) (nullable): the other options. */
+/* @terms: (transfer floating) (nullable): the options of Nack() besides the reason. */
 static void
 nack (HeadwayJob *self, const char *reason, GVariant *terms)
 {

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* The private constructors of HeadwayJob. */
 #pragma once
 
 #include "lib/jobs/leases.h"

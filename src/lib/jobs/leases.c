@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* At most two calls are under way: one that gets jobs, which may wait for 20 s, and one that
- * settles or extends leases. A call that fails while headwayd is unavailable is simply made again:
- * receipts count once, and the leases of a take whose answer was lost expire. The callers only
- * change the state; step() acts on it. */
+/* The thread has at most two calls under way: a take, which gets jobs and may wait for 20 s, and an
+ * update, which settles or extends leases. A call that fails while headwayd is unavailable is
+ * simply made again. That is safe because a receipt takes effect only once, and because the leases
+ * of a take whose answer was lost expire. Other threads only change the state, and step() acts on
+ * it. */
 #include "config.h"
 
 #include "lib/jobs/leases.h"
@@ -19,29 +20,32 @@
 
 #define RECEIPTS_MAX         1024
 #define EXTENSIONS_PER_LEASE 3
-/* Only the answer to an extension tells of a cancellation. */
+/* The longest time between two extensions. It is short because a worker learns that a job was
+ * cancelled only from the answer to an extension. */
 #define HEARTBEAT_US G_TIME_SPAN_SECOND
-/* Of the results or the progress in one call. HTTP allows 512 KiB with the receipts. */
+/* The most bytes of results or progress in one call. HTTP allows 512 KiB, including the
+ * receipts. */
 #define VALUES_BYTES_MAX ((gsize) 256 * 1024)
 #define LOST_KEY         "headway-lease-lost"
 /* An ack waits this long for the next take to carry it, which saves a request per job. */
 #define ACK_DELAY_US (2 * G_TIME_SPAN_MILLISECOND)
-/* A take is ended without losing its answer, whose jobs would each pay an attempt. On a Unix socket
- * that is done by half-closing the connection. TLS and proxies do not pass that on reliably, so a
- * take over TCP waits only this long and is left to end by itself. */
+/* A take has to be ended without losing its answer, because each job in a lost answer would use up
+ * an attempt. On a Unix socket that is done by half-closing the connection. TLS and proxies do not
+ * pass that on reliably, so a take over TCP waits only this long and is left to end by itself. */
 #define TCP_WAIT_MS 2000
-/* How long the answer to a take that is over may take. */
+/* How long to wait for the answer to a take after it has been told to end. */
 #define TAKE_GRACE_US (2 * G_TIME_SPAN_SECOND)
 
-/* Receipts that get the same call. */
+/* One call that acknowledges, nacks or extends the jobs of several receipts. */
 typedef struct
 {
   HwOperationId action;
   GPtrArray *receipts; /* owned */
   GVariant *options;   /* owned, nullable */
   GHashTable *values;  /* owned, nullable: receipt (borrowed) to its result or progress */
-  gsize n_bytes;       /* of those */
-  gboolean is_plain;   /* headwayd is older than 0.3, and has refused the first attempt */
+  gsize n_bytes;       /* of `values` */
+  /* Headwayd is older than 0.3 and has refused the call, so it is repeated without `values`. */
+  gboolean is_plain;
 } Update;
 
 /* An unsettled job. */
@@ -50,7 +54,8 @@ typedef struct
   gint64 taken_us;
   GCancellable *cancellable; /* owned */
   char *progress;            /* owned, nullable */
-  gint64 release_us; /* not 0: it is postponed until then, for a headwayd that cannot do that */
+  /* When to release a job that is postponed here because headwayd is too old to do that; else 0. */
+  gint64 release_us;
 } Held;
 
 struct _HwLeases
@@ -87,10 +92,10 @@ struct _HwLeases
   GVariant *group_options; /* owned; NULL once the group exists */
   HwCall *take;            /* owned, nullable */
   GPtrArray *carried_acks; /* owned: sent with that take, and confirmed only by its answer */
-  gint64 take_drop_us;     /* when to give up on that take, once it is being ended; otherwise 0 */
+  gint64 take_drop_us;     /* when to give up on `take`, once it is being ended; otherwise 0 */
   HwCall *cancel;          /* owned, nullable */
   HwCall *update;          /* owned, nullable */
-  HwCall *description;     /* owned, nullable: of the bus */
+  HwCall *description;     /* owned, nullable: the call that describes the bus */
   gint64 extend_due_us;
   gboolean was_connected;
   gboolean has_called;
@@ -139,8 +144,8 @@ free_held (gpointer data)
   g_free (held);
 }
 
-/* @options, @value: (nullable). Joins the last update if that is the same call and not under way.
- */
+/* Queues an update for @receipt. It is merged into the last update if that has the same action and
+ * options and has not been sent yet. @options, @value: (nullable). */
 static void
 add_update (
   HwLeases *self, HwOperationId action, const char *receipt, GVariant *options, const char *value)
@@ -215,7 +220,8 @@ release_postponed (HwLeases *self, gint64 until_us)
       }
 }
 
-/* Returns: whether @update has tried to postpone its jobs. */
+/* A headwayd before 0.5 refuses to postpone jobs. If @update was such a request, this keeps its
+ * jobs leased until their delay is over, and returns TRUE. */
 static gboolean
 hold_postponed (HwLeases *self, const Update *update)
 {
@@ -273,7 +279,8 @@ get_extension_period (HwLeases *self)
               self->options.lease_ms * G_TIME_SPAN_MILLISECOND / EXTENSIONS_PER_LEASE + 1);
 }
 
-/* Extends all leases once one of them is a period old, so short jobs alone cause no call. */
+/* Extends all leases once the oldest has been held for one period. So a worker whose jobs are all
+ * shorter than that sends no extensions. */
 static void
 extend_if_due (HwLeases *self, gboolean is_forced, gint64 now_us)
 {
@@ -306,8 +313,9 @@ cancel_all (gpointer data)
   return NULL;
 }
 
-/* @key: a list of receipts in @reply. The handlers of a cancellable are code of the application,
- * which may block or drop the worker, so they get a thread of their own. */
+/* Cancels the cancellables of the jobs whose receipts @reply lists under @key. Their handlers are
+ * code of the application, which may block or drop the worker, so they run in a thread of their
+ * own. */
 static void
 interrupt (HwLeases *self, GVariant *reply, const char *key, gboolean is_lost)
 {
@@ -340,7 +348,8 @@ hw_lease_is_lost (GCancellable *cancellable)
 
 /* --- Answers -------------------------------------------------------------------------------- */
 
-/* @error: (nullable). */
+/* Stops taking jobs for good, and releases those that the application does not have. @error:
+ * (nullable): the reason. */
 static void
 end (HwLeases *self, const GError *error)
 {
@@ -358,8 +367,8 @@ is_bus_gone (const GError *error)
          hw_failure_is (error, HEADWAY_ERROR_NO_SUCH_BUS);
 }
 
-/* All events of a bus that does not exist yet are in the future, including the one that creates it.
- */
+/* Drops the option `from`, so that the group starts at the oldest event. The bus does not exist
+ * yet, so all its events are in the future, and `from=now` would miss the event that creates it. */
 static void
 start_at_oldest (HwLeases *self)
 {
@@ -378,7 +387,8 @@ handle_failure (HwLeases *self, const GError *error)
   gboolean is_awaited = !self->was_connected && is_bus_gone (error);
   g_autoptr (GError) invalid = NULL;
 
-  /* headwayd reports a bus that can never exist as missing too. */
+  /* headwayd also reports a bus with an invalid name as missing. The name is checked here, because
+   * the worker would otherwise wait for that bus forever. */
   if (is_awaited &&
       (strlen (bus) > HW_NAME_MAX ||
        bus[strspn (bus, G_CSET_A_2_Z G_CSET_a_2_z G_CSET_DIGITS HW_NAME_MARKS)] != '\0'))
@@ -422,7 +432,8 @@ is_set (GVariant *reply, const char *key)
   return value != NULL && g_variant_get_boolean (value);
 }
 
-/* This runs for each job, and g_variant_lookup() would serialize the whole reply. */
+/* This runs for each job, so it avoids g_variant_lookup(), which would serialize the whole
+ * reply. */
 static void
 add_jobs (HwLeases *self, GVariant *taken)
 {
@@ -466,7 +477,8 @@ on_described (HwCall *call, gpointer user_data)
     hw_advice_check_queue (get_link (self), self->options.bus, call->result);
 }
 
-/* With `newest-only`, the application does not want to keep every job. */
+/* Asks for the description of the bus, to warn if it can drop jobs. That is not done with
+ * `newest-only`, where the application does not want to keep every job. */
 static void
 check_bus (HwLeases *self)
 {
@@ -523,7 +535,7 @@ on_updated (HwCall *call, gpointer user_data)
     free_update (g_queue_pop_head (&self->updates));
   else if (call->error == NULL || !handle_failure (self, call->error))
     {
-      /* The jobs of a closed bus are gone, so their outcomes are not missed. */
+      /* The jobs of a closed bus are gone, so their outcomes do not count as dropped. */
       if (call->error != NULL && !is_bus_gone (call->error) &&
           update->action != HW_OPERATION_EXTEND)
         {
@@ -543,7 +555,8 @@ on_cancelled (HwCall *call, gpointer user_data)
 
 /* --- Calls ---------------------------------------------------------------------------------- */
 
-/* The message bus starts headwayd only for the first call, so that an operator can stop it. */
+/* Only the first call may make the message bus start headwayd. Otherwise a worker would restart a
+ * headwayd that an operator has stopped. */
 static HwCall *
 start_call (HwLeases *self, HwCall *call, HwCallFunc func)
 {
@@ -573,7 +586,8 @@ create_take (HwLeases *self)
   options[n++] = create_entry ("worker", g_variant_new_string (self->name));
   if (self->options.until_empty)
     options[n++] = create_entry ("until-empty", g_variant_new_boolean (TRUE));
-  /* A prompt answer shows that the worker is connected. */
+  /* Until the worker is connected, the take does not wait, so that its answer confirms the
+   * connection at once. */
   if (!self->status.is_connected)
     options[n++] = create_entry ("wait-ms", g_variant_new_uint32 (0));
   else if (is_over_tcp (self))
@@ -688,7 +702,8 @@ consider (gint64 *next_us, gboolean is_pending, gint64 due_us, gint64 now_us)
     *next_us = due_us;
 }
 
-/* Starts what is due. Returns: when to look again; -1: only after a change. */
+/* Starts the calls that are due. Returns: when to run again; -1: only after a change of the
+ * state. */
 static gint64
 step (HwLeases *self)
 {
@@ -703,7 +718,8 @@ step (HwLeases *self)
   /* headwayd has ended with the old message bus, so the next call may start it. */
   if (hw_retry_follow_link (&self->retry))
     self->has_called = FALSE;
-  /* A new headwayd has the leases, but learns from an extension which connection holds them. */
+  /* A restarted headwayd still has the leases, but learns only from an extension which connection
+   * holds them. So they are extended at once when it returns. */
   extend_if_due (self, hw_retry_watch_daemon (&self->retry), now_us);
   if (self->holds_signals && hw_stop_signals_have_come ())
     end (self, NULL);
@@ -721,7 +737,8 @@ step (HwLeases *self)
   self->is_flushing = FALSE;
   if (self->retry.timer == NULL)
     start_update (self);
-  /* Also before there is an ack, so that a short job does not have to wake the thread for it. */
+  /* The alarm for acks is set even before there is an ack, so that a short job does not have to
+   * wake the thread. */
   consider (&next_us, TRUE, self->acks_due_us, now_us);
   consider (&next_us, g_hash_table_size (self->held) > 0, self->extend_due_us, now_us);
   consider (&next_us, self->take != NULL, self->take_drop_us, now_us);
@@ -739,7 +756,8 @@ has_news (HwLeases *self)
          status->is_awaited != self->reported.is_awaited;
 }
 
-/* A worker that has nothing to finish must not keep a signal from ending the process. */
+/* Catches SIGINT and SIGTERM only while the worker is taking jobs or has something to finish.
+ * Otherwise it must not keep a signal from ending the process. */
 static void
 update_signal_hold (HwLeases *self)
 {
@@ -877,7 +895,8 @@ hw_leases_settle (HwLeases *self, const char *receipt, GVariant *nack, const cha
   g_hash_table_remove (self->held, receipt);
   if (options != NULL || result != NULL)
     {
-      /* The signal may have ended a program that the job had started. */
+      /* The job may have failed only because the stop signal ended a program that it had started.
+       * So after such a signal it is released instead, which costs it no attempt. */
       if (options != NULL && self->holds_signals)
         hw_stop_signals_take_pending ();
       if (is_plain_failure (options) && self->holds_signals && hw_stop_signals_have_come ())
@@ -944,7 +963,8 @@ hw_leases_check_flushed (HwLeases *self, gint64 start_us, GError **error)
   return is_done;
 }
 
-/* There is no call left that could return an error, so a failure is logged. */
+/* Ends the worker and waits for its outcomes to be confirmed. A failure is logged, because there is
+ * no call left that could return an error. */
 static void
 flush_finally (gpointer data, gint64 start_us)
 {

@@ -39,10 +39,10 @@ typedef struct
   gboolean is_awaited;
   gboolean has_job;
   gboolean is_over; /* no further job will be taken */
-  GError *error;    /* owned, nullable: why */
+  GError *error;    /* owned, nullable: the error that has ended the worker */
   /* The two members below report each occurrence once. */
   GError *waiting; /* owned, nullable: headwayd has become unavailable */
-  gint64 lost;     /* -1: an unknown number */
+  gint64 lost;     /* the number of lost jobs; -1: an unknown number */
 } HwLeaseStatus;
 
 /* @group_options: an `a{sv}` to create the group with. @listener: becomes ready
@@ -52,29 +52,32 @@ HwLeases *hw_leases_new (HeadwayClient *client,
                          GVariant *group_options,
                          GSource *listener);
 HwLeases *hw_leases_ref (HwLeases *self);
-/* The last one waits for the remaining outcomes to be confirmed, with a time limit. */
+/* Dropping the last reference waits, with a time limit, until the remaining outcomes are
+ * confirmed. */
 void hw_leases_unref (HwLeases *self);
 
-/* Jobs are only taken while they are wanted. FALSE releases those that nobody has popped. */
+/* Jobs are only taken from headwayd while they are wanted. FALSE also releases the jobs that have
+ * been taken but not yet popped. */
 void hw_leases_set_wanted (HwLeases *self, gboolean is_wanted);
-/* Waits until a job is ready or the worker has ended. Take the status afterwards. */
+/* Waits until a job is ready or the worker has ended. Call hw_leases_take_status() afterwards. */
 void hw_leases_await (HwLeases *self, gint64 deadline_us);
-/* Hands a job to the application, which then has to ask for the next one. */
+/* Hands a job to the application. No further jobs are taken until hw_leases_set_wanted() asks for
+ * them again. */
 gboolean hw_leases_pop (HwLeases *self, HwLease *lease);
 HwLeaseStatus hw_leases_take_status (HwLeases *self);
 
 /* Whether the cancellable of a lease was cancelled because the lease has ended. */
 gboolean hw_lease_is_lost (GCancellable *cancellable);
-/* @progress: valid JSON, which goes with the next extension. */
+/* @progress: valid JSON, which is sent with the next extension of the lease. */
 void hw_leases_set_progress (HwLeases *self, const char *receipt, const char *progress);
 /* @nack: (transfer floating): the options of Nack(), or NULL to acknowledge. @result: (nullable):
  * valid JSON, for an acknowledgment. */
 void hw_leases_settle (HwLeases *self, const char *receipt, GVariant *nack, const char *result);
-/* Sends the outcomes so far without delay, and ends a take that is no longer wanted, because its
- * jobs have to be released. Returns: whether nothing is unconfirmed any more, or
- * waiting is pointless or has taken too long since @start_us; @error tells these apart. */
+/* Sends the outcomes so far without delay. It also ends a take that is no longer wanted, because
+ * any jobs that it brings have to be released. Returns: TRUE if everything is confirmed, or if
+ * waiting is pointless or has taken too long since @start_us; @error tells these cases apart. */
 gboolean hw_leases_check_flushed (HwLeases *self, gint64 start_us, GError **error);
-/* When hw_leases_check_flushed() gives up. */
+/* Returns the time at which hw_leases_check_flushed() gives up. */
 gint64 hw_leases_get_deadline (HwLeases *self, gint64 start_us);
 /* Stops taking jobs for good, and flushes. Jobs that the application holds keep
  * their leases and can still be settled. */

@@ -51,7 +51,7 @@ convert_body (HwCall *call, const char *body)
   return reply != NULL ? hw_operation_add_paths (call->operation, call->bus, reply) : NULL;
 }
 
-/* A list repeats its parameter. */
+/* A list is written as one parameter for each element, all with the same name. */
 static void
 append_parameter (GString *path, const char *name, GVariant *value)
 {
@@ -112,7 +112,8 @@ create_call (const char *bus, const char *group, const char *http_method)
   HwCall *call = hw_call_new (bus, http_method, "");
 
   call->group = group != NULL ? g_utf8_make_valid (group, -1) : NULL;
-  /* headwayd checks the name. These few would select another route. */
+  /* headwayd validates the group name. Only the few names that would turn the URL into that of
+   * another route are refused here. */
   if (call->error == NULL && group != NULL && !hw_web_check_bus (call->group, NULL))
     hw_failure_refuse (&call->error, HEADWAY_ERROR_INVALID_NAME,
                        _ ("\"%s\" is not a valid group name"), call->group);
@@ -133,7 +134,8 @@ hw_call_set_request (HwCall *call, GVariant *request)
   call->write = write_request;
 }
 
-/* Returns: FALSE if @page has reached the `limit` of the request, which counts all pages. */
+/* Makes @call ask for the page after @next. Returns: FALSE if @page has reached the `limit` of the
+ * request, which applies to all pages together. */
 static gboolean
 write_next_request (HwCall *call, GVariant *page, const char *next)
 {
@@ -176,7 +178,8 @@ hw_call_add_page (HwCall *call, GVariant *page)
          write_next_request (call, last, next);
 }
 
-/* @reply: (transfer full) (nullable): NULL for a wrong answer. Returns: whether to call again. */
+/* @reply: (transfer full) (nullable): NULL for a malformed answer. Returns: whether to call
+ * again. */
 static gboolean
 take_reply (HwCall *call, GVariant *reply)
 {

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* The handler stays installed when the last worker has ended, because the repeat of the signal that
- * ended it must not kill a program that is cleaning up. It removes itself at the next signal. */
+/* The signal handler stays installed when the last worker has ended, because a repeat of the signal
+ * that ended the worker must not kill a program that is cleaning up. The handler removes itself at
+ * the next signal that is not such a repeat. */
 #include "config.h"
 
 #include "lib/jobs/stop-signals.h"
@@ -12,17 +13,18 @@
 #include <signal.h>
 #include <unistd.h>
 
-/* Launchers such as npm and timeout(1) pass on a signal that has also reached their child. */
+/* Signals within this time of the first count as the same request, because launchers such as npm
+ * and timeout(1) pass on a signal that has also reached their child directly. */
 #define REPEAT_MS 500
 #define ABORT_US  (2 * G_TIME_SPAN_SECOND)
 
 static GMutex listeners_lock;
 static GSList *listeners; /* HwStopListener (borrowed) */
 static GMutex holders_lock;
-static struct sigaction previous[2]; /* of SIGINT and SIGTERM */
+static struct sigaction previous[2]; /* the earlier actions of SIGINT and SIGTERM */
 static sem_t requests;
 
-/* The handler uses these, so they are atomic. */
+/* The signal handler uses these variables, so they are accessed atomically. */
 static int generation = -1; /* of the process that has the thread */
 static int n_holders;
 static int first_ms;      /* when the first signal came, modulo 2^32; 0: none has */
@@ -63,7 +65,9 @@ on_signal (int number, siginfo_t *info, void *context)
     return;
   if (!is_parent || g_atomic_int_get (&n_holders) == 0)
     {
-      /* A handler that the host has installed since then may be calling this one. */
+      /* Restore the application's action and raise the signal again. That is skipped if the
+       * application has since installed a handler of its own, which may be the caller of this
+       * one. */
       if (is_installed (number) && sigaction (number, host, NULL) == 0)
         (void) raise (number);
     }
@@ -143,7 +147,8 @@ hw_stop_signals_remove (HwStopListener *listener)
   listeners = g_slist_remove (listeners, listener);
 }
 
-/* An ignored signal stays ignored. Python relies on its handler to interrupt system calls. */
+/* An ignored signal stays ignored. SA_RESTART is copied from the application's handler, because
+ * Python relies on the signal to interrupt system calls. */
 static void
 install (int number)
 {

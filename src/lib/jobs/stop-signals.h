@@ -5,31 +5,33 @@
 
 G_BEGIN_DECLS
 
-/* SIGTERM and SIGINT for the workers that have `stop-on-signals`. Any thread may call these. */
+/* Handles SIGTERM and SIGINT for the workers that have `stop-on-signals`. Any thread may call these
+ * functions. */
 
 typedef struct
 {
-  /* Both run in a thread of the library, for the first and the second signal. After the second one
-   * the process is killed, so `abort` must return by @deadline_us. */
+  /* `stop` runs for the first signal and `abort` for the second, both in a thread of the library.
+   * The process is killed afterwards, so `abort` must return by @deadline_us. */
   void (*stop) (gpointer data);
   void (*abort) (gpointer data, gint64 deadline_us);
   gpointer data; /* borrowed until hw_stop_signals_remove() */
 } HwStopListener;
 
-/* @listener: borrowed until it is removed, which waits for its functions. */
+/* @listener: borrowed until it is removed. Removing it waits until its functions have returned. */
 void hw_stop_signals_add (HwStopListener *listener);
 void hw_stop_signals_remove (HwStopListener *listener);
 
-/* The signals are caught only while someone holds them. Otherwise they have their earlier effect.
- */
+/* The signals stop the workers only while at least one caller holds them. Otherwise they have the
+ * effect that they had before. */
 void hw_stop_signals_hold (void);
 void hw_stop_signals_release (void);
-/* Installs the handler in front of that of the application, unless it is there already. */
+/* Installs the signal handler in front of the application's handler, unless it is there already. */
 void hw_stop_signals_catch (void);
-/* Whether the holders have been asked to stop. This is true before their listeners are called. */
+/* Whether a stop signal has arrived. This is already true before the listeners are called. */
 gboolean hw_stop_signals_have_come (void);
-/* Handles a signal that is still waiting for the main thread to get a processor. The kernel
- * delivers it to any thread that unblocks it. */
+/* Handles a signal that is still pending because the main thread has not been scheduled yet. It
+ * briefly blocks all signals, since the kernel delivers a pending signal to any thread that
+ * unblocks it. */
 void hw_stop_signals_take_pending (void);
 
 G_END_DECLS

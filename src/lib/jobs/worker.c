@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* The application's side of a worker. leases.c does the talking, and this file turns its status
+/* The application's side of a worker. leases.c talks to headwayd, and this file turns its status
  * into results, properties and signals in the application's thread. */
 #include "config.h"
 
@@ -48,14 +48,14 @@ struct _HeadwayWorker
   gint64 lost;
 
   HwPump *pump;     /* owned; NULL before the first call, as are the two members below */
-  GSource *alarm;   /* owned: rung by the leases */
+  GSource *alarm;   /* owned: the leases fire it when their status changes */
   HwLeases *leases; /* owned */
   GError *error;    /* owned, nullable: why the worker is closed */
   GTask *taker;     /* owned, nullable: of next_async() */
   GQueue flushes;   /* GTask (owned): of flush_async() */
 };
 
-/* The data of those tasks. */
+/* The task data of `taker` and `flushes`. */
 typedef struct
 {
   gint64 start_us;
@@ -216,7 +216,7 @@ install_group_options (GObjectClass *object_class)
     /**
      * HeadwayWorker:by:
      *
-     * What has its own queue: `principal` (the default for a new group) or `topic`.
+     * How jobs are divided into lanes: by `principal` (the default for a new group) or by `topic`.
      *
      * Since: 0.2
      */
@@ -376,7 +376,7 @@ is_inherited (HeadwayWorker *self)
   return self->pump != NULL && hw_pump_is_inherited (self->pump);
 }
 
-/* Whether calls on the leases make sense. */
+/* Whether the worker has leases that belong to this process, and not to its parent. */
 static gboolean
 is_running (HeadwayWorker *self)
 {
@@ -408,7 +408,8 @@ finish (HeadwayWorker *self, GError *error)
   g_signal_emit (held, signals[SIGNAL_CLOSED], 0, error);
 }
 
-/* Any signal handler may close the worker. Returns: whether a job is ready. */
+/* Takes the status of the leases, and emits the signals and notifications for it. Any signal
+ * handler may close the worker. Returns: whether a job is ready. */
 static gboolean
 update (HeadwayWorker *self)
 {
@@ -579,7 +580,8 @@ pop_or_report (HeadwayWorker *self, GError **error)
   return job;
 }
 
-/* Returns: (transfer full): a task that the main loop will serve. @has_deadline: for a flush. */
+/* Returns: (transfer full): a task that the main loop will serve. @has_deadline: TRUE for a flush,
+ * which has to wake up when it times out. */
 static GTask *
 create_task (HeadwayWorker *self,
              gboolean has_deadline,
