@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* dbus-broker misses a service file in a directory that did not exist at the login. Asking before
- * the first call, instead of repeating the calls that fail, keeps them in order, and also serves
- * those that the application makes on the connection itself. */
+/* dbus-broker misses a service file in a directory that did not exist at the login. The library
+ * checks for that before its first call, instead of repeating the calls that fail. This keeps the
+ * calls in order, and also helps the calls that the application itself makes on the connection. */
 #include "config.h"
 
 #include "lib/activation.h"
@@ -25,7 +25,7 @@ is_own_bus (GDBusConnection *connection)
   return peer != NULL && g_credentials_get_unix_user (peer, NULL) == geteuid ();
 }
 
-/* Returns: (transfer full) (nullable). */
+/* Calls a method of the message bus. Returns: (transfer full) (nullable): NULL on any error. */
 static GVariant *
 ask (GDBusConnection *connection, const char *method, GVariant *parameters, const char *reply_type)
 {

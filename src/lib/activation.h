@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Makes sure that the session bus can start headwayd through D-Bus activation. */
 #pragma once
 
 #include <gio/gio.h>
@@ -6,7 +7,7 @@
 G_BEGIN_DECLS
 
 /* Makes the user's own message bus read its service files again if it does not know headwayd.
- * Blocks. A failure is left to the call that follows. */
+ * Blocks. Errors are ignored, because the caller's next call to headwayd reports the problem. */
 void hw_activation_prepare (GDBusConnection *connection);
 
 G_END_DECLS

@@ -9,7 +9,8 @@
 
 #define REMEMBERED_MAX 256
 
-/* A client does not repeat itself. */
+/* Logs a message, unless the client of @link has logged the same text before. The client forgets
+ * those texts when there are more than REMEMBERED_MAX. */
 static void G_GNUC_PRINTF (2, 3) advise (HwLink *link, const char *format, ...)
 {
   g_autofree char *text = NULL;
@@ -28,7 +29,9 @@ static void G_GNUC_PRINTF (2, 3) advise (HwLink *link, const char *format, ...)
     hw_report ("Headway-Advice", G_LOG_LEVEL_MESSAGE, "%s", text);
 }
 
-/* A time that has passed is still in effect if its occurrences fall on the same times. */
+/* Whether headwayd has kept the earlier schedule of a recurring event, instead of the start time
+ * that @call asked for. @due_ms is the next occurrence. A start time in the past counts as applied
+ * if @due_ms is a whole number of intervals after it. */
 static gboolean
 has_kept_its_time (const HwCall *call, guint64 due_ms)
 {
@@ -87,7 +90,8 @@ hw_advice_check_schedule (HwCall *call, const HwScheduleAnswer *answer)
             _ ("the recurring event \"%s\" is unchanged and keeps its time; to move it, cancel it "
                "first"),
             call->key);
-  /* After a lost answer, the first event with that key may be the call's own. */
+  /* If an answer was lost and the call was repeated, the duplicate may be of the call's own first
+   * attempt, which is no reason to warn. */
   if (answer->is_duplicate && call->is_keyed_once && !call->is_in_doubt)
     advise (link,
             _ ("nothing was scheduled, because key \"%s\" was already used for this event; to "

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* Warnings about calls that succeed, but may lose what the program has handed over. They are
- * messages of the log domain Headway-Advice, because a program may have made warnings fatal. */
+/* Warnings about calls that succeed, but may lose what the program has handed over. They are logged
+ * in the domain Headway-Advice as messages instead of warnings, because a program may have made
+ * warnings fatal. */
 #pragma once
 
 #include "lib/call.h"
@@ -18,14 +19,17 @@ typedef struct
 
 void hw_advice_check_schedule (HwCall *call, const HwScheduleAnswer *answer);
 void hw_advice_warn_in_memory (HwLink *link, const char *bus);
-/* A publish that names no request has skipped a guard of @bus. */
+/* Warns that an event of this program has skipped the program's own guard on @bus, because the
+ * publish did not name the handler request that it belongs to. */
 void hw_advice_warn_skipped (HwLink *link, const char *bus);
-/* For a program that does not listen to the signal `closed`. */
+/* These two warn a program that has no handler for the signal `closed`, and so would not notice
+ * that it gets no more events. */
 void hw_advice_warn_handler_ended (HwLink *link, const char *bus, const GError *error);
 void hw_advice_warn_subscription_ended (HwLink *link, const char *bus, const GError *error);
-/* @conflict: (nullable): from the description of the bus of @call, which has just been created. */
+/* Warns if the bus that @call has just created is local because the cluster's database was
+ * unavailable. @conflict: (nullable): the member of that name in the description of the bus. */
 void hw_advice_check_new_bus (HwCall *call, const char *conflict);
-/* @description: of the bus of a worker. */
+/* Warns if the @bus of a worker drops jobs when it is full. @description: of that bus. */
 void hw_advice_check_queue (HwLink *link, const char *bus, GVariant *description);
 
 G_END_DECLS

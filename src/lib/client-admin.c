@@ -17,7 +17,7 @@ read_nothing (const char *body)
   return g_variant_ref_sink (g_variant_new ("()"));
 }
 
-/* The answer is an object with one string. */
+/* Reads an answer that is an object with one string member. */
 static GVariant *
 read_string (const char *body)
 {
@@ -143,8 +143,9 @@ create_path (const Method *method, GVariant *parameters, GError **error)
   return path;
 }
 
-/* D-Bus says "not given" with an empty string or list, and HTTP by leaving the member out. The
- * first argument is a name, which headwayd checks even if it is empty. */
+/* Over D-Bus an empty string or list means that an argument is not given, and over HTTP the member
+ * is left out instead. The first argument is always sent, because it is a name that headwayd checks
+ * even if it is empty. */
 static HwCall *
 create_http_call (const Method *method, GVariant *parameters)
 {

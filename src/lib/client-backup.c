@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* A backup is too large for the usual calls: D-Bus passes the file, and HTTP streams into it. */
+/* Implements headway_client_backup(). A backup is too large for an ordinary call, so over D-Bus the
+ * file descriptor is passed to headwayd, and over HTTP the response is streamed into the file. */
 #include "config.h"
 
 #include "lib/client.h"
@@ -48,7 +49,8 @@ fail_to_write (const char *cause, GError **error)
   return FALSE;
 }
 
-/* libsoup reports a body that is shorter than its Content-Length as an error. */
+/* Copies @body to @fd and syncs it. The length needs no check here, because libsoup reports a body
+ * that is shorter than its Content-Length as an error. */
 static gboolean
 copy_body (GInputStream *body, int fd, GCancellable *cancellable, GError **error)
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* An event has three forms on the wire: a tuple on D-Bus, the envelope, and the
- * object that publishers send. */
+/* Reads and writes the three forms that an event has on the wire: a tuple on D-Bus, the JSON
+ * envelope that subscribers get, and the JSON object that publishers send. */
 #include "config.h"
 
 #include "base/error.h"
@@ -44,8 +44,8 @@ read_number (guint64 *number, HwJsonSlice name, HwJsonSlice value, GError **erro
                             (int) name.length, name.text);
 }
 
-/* Whether @at_us is a present time in a coarser unit. It is in 1970 then, so the event would be
- * published at once. */
+/* Whether @at_us looks like a present-day time in seconds or milliseconds. Read as microseconds,
+ * such a time is in 1970, so the event would be published at once. */
 static gboolean
 has_wrong_unit (gint64 at_us)
 {
@@ -53,7 +53,7 @@ has_wrong_unit (gint64 at_us)
          (at_us >= 1000000000000 && at_us < 10000000000000);
 }
 
-/* As a property 0 means "not set", so a time of 0 becomes the next earliest one. */
+/* In the properties of an event, 0 means "not set". So a time or delay of 0 becomes 1 ms. */
 static gboolean
 read_time (HeadwayEvent *self, HwJsonSlice name, HwJsonSlice value, GError **error)
 {
@@ -339,7 +339,8 @@ headway_event_new_from_json (const char *json, HeadwayEvent *defaults, GError **
     hw_draft_copy_options (self, defaults);
   if (!read_draft (self, json, error))
     return NULL;
-  /* The copy of a published event keeps its priority. */
+  /* An event that was published before has its priority in `_meta`. A copy of it keeps that
+   * priority, unless the JSON gives another. */
   if (read_priority (self->meta) != 0 &&
       !hw_json_slice_get_member (hw_json_slice_of (json), "priority", &(HwJsonSlice){ 0 }))
     self->priority = read_priority (self->meta);

@@ -11,10 +11,12 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-/* After Ctrl-C, each further wait gets this long. Launchers such as timeout(1) repeat the signal
- * that has begun the exit, which must not cost the events that are nearly confirmed. */
+/* After Ctrl-C, each further wait still gets this long. Launchers such as timeout(1) repeat the
+ * signal that has begun the exit, and that must not lose the events that are about to be
+ * confirmed. */
 #define GRACE_US (500 * G_TIME_SPAN_MILLISECOND)
-/* Any thread may get the signal, so one that waits has to look for it. */
+/* How often a waiting thread checks for SIGINT. It has to poll, because any thread may get the
+ * signal. */
 #define LOOK_US (100 * G_TIME_SPAN_MILLISECOND)
 
 typedef struct
@@ -26,9 +28,11 @@ typedef struct
 static GRecMutex hooks_lock; /* recursive, because a hook may add itself again */
 static GHashTable *hooks;    /* owned, nullable: data -> Hook (owned) */
 
-static struct sigaction host_action;      /* of SIGINT, while that is held */
-static int is_holding, is_interrupted;    /* atomic */
-static int is_exit_interrupted;           /* atomic; an exit may run the hooks several times */
+/* The application's action for SIGINT, while ours replaces it. */
+static struct sigaction host_action;
+static int is_holding, is_interrupted; /* atomic */
+/* Atomic: remembers Ctrl-C, because an exit may run the hooks several times. */
+static int is_exit_interrupted;
 static _Thread_local gint64 grace_end_us; /* 0: this wait has not seen the signal yet */
 
 static void
@@ -55,8 +59,9 @@ on_interrupt (int number)
   g_atomic_int_set (&is_interrupted, TRUE);
 }
 
-/* Python and GLib only note the signal for a loop that no longer runs, and the default action
- * would not say what is lost. */
+/* The application's own handling of SIGINT does not work during a final flush. Python and GLib only
+ * note the signal for a loop that no longer runs, and the default action would end the process
+ * without saying what is lost. */
 gboolean
 hw_exit_hold_interrupt (void)
 {
@@ -140,7 +145,8 @@ wait_for_handlers (void)
   hw_report_write_remaining ();
 }
 
-/* The second round is for the events that log handlers publish for the reports of the first. */
+/* The hooks run twice. The first round may log messages, and log handlers may publish events for
+ * those, which the second round flushes. The messages of the second round bypass the handlers. */
 void
 hw_exit_run_hooks (gboolean is_early)
 {

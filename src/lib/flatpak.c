@@ -14,7 +14,8 @@ may_talk (GKeyFile *info, const char *socket, const char *policy)
   for (guint i = 0; names != NULL && names[i] != NULL; i++)
     {
       g_autofree char *level = g_key_file_get_string (info, policy, names[i], NULL);
-      /* "a.*" covers "a" too. */
+      /* In Flatpak, the pattern "a.*" also covers the name "a", so a dot is appended for
+       * matching. */
       gboolean is_ours =
         g_str_equal (names[i], HW_DBUS_NAME) || g_pattern_match_simple (names[i], HW_DBUS_NAME ".");
 

@@ -16,8 +16,9 @@ struct _HwFlusher
 
   GMutex lock;
   GCond changed;
-  gboolean is_armed;    /* written with both locks held, so either is enough to read it */
-  gboolean is_watching; /* likewise */
+  /* Written with both `lock` and the pump's lock held, so either is enough to read it. */
+  gboolean is_armed;
+  gboolean is_watching; /* locked like `is_armed` */
   gboolean is_stopping;
 };
 

@@ -29,8 +29,9 @@ typedef HwFlushResult (*HwFlushFunc) (gpointer data);
 HwFlusher *hw_flusher_new (HwPump *pump, HwFlushFunc func, gpointer data);
 void hw_flusher_free (HwFlusher *self);
 
-/* Calls the function from time to time until it is done. @is_urgent: ends a long pause of
- * HW_FLUSH_WATCHING. Precondition: the pump is locked. */
+/* Makes the thread call the flush function from time to time, until that returns HW_FLUSH_DONE.
+ * @is_urgent: also ends the long pause that follows HW_FLUSH_WATCHING. Precondition: the pump is
+ * locked. */
 void hw_flusher_arm (HwFlusher *self, gboolean is_urgent);
 
 G_END_DECLS

@@ -10,10 +10,10 @@
 /* A guard remembers the threads that have worked on its requests most recently. */
 #define WORKERS_MAX 64
 
-/* Counted by references, because a request can outlive its handler. */
+/* A guard is reference-counted, because a request can outlive its handler. */
 struct _HwGuard
 {
-  GDBusConnection *connection; /* only compared, as are the next two */
+  GDBusConnection *connection; /* only compared, never dereferenced, as are the next two members */
   GMainContext *context;
   GThread *thread; /* atomic */
   const char *bus; /* borrowed */
@@ -22,17 +22,20 @@ struct _HwGuard
   gboolean is_strict;
   gboolean is_required;
   gboolean is_supported;   /* atomic */
-  gboolean is_in_callback; /* only for `thread` */
-  GSList *open;            /* GDBusMethodInvocation (weak), under the lock */
-  GQueue workers;          /* GThread (owned, so that no new thread gets its address), likewise */
+  gboolean is_in_callback; /* used only by `thread` */
+  GSList *open;            /* GDBusMethodInvocation (weak): the open requests; guarded by `lock` */
+  /* GThread (owned, so that no new thread gets its address); guarded by `lock`. */
+  GQueue workers;
   HwWaiveFunc waive;
   gpointer handler; /* borrowed */
 };
 
 static GMutex lock;
-static GSList *guards; /* HwGuard (borrowed); atomic, so that most programs never take the lock */
+/* HwGuard (borrowed); read atomically, so that a program without guards never takes the lock. */
+static GSList *guards;
 
-/* In the child of a fork(), the lock may be held by a thread that is gone. */
+/* Whether @generation is that of this process. An object that was inherited through fork() must not
+ * take the lock, which may be held by a thread that the child does not have. */
 static gboolean
 is_current (int generation)
 {
@@ -164,7 +167,7 @@ hw_guard_add_worker (HwGuard *self)
 
 /* --- Queries -------------------------------------------------------------------------------- */
 
-/* Returns: (nullable): NULL if @link cannot have a guard. */
+/* Takes the lock. Returns: (nullable): NULL, without locking, if @link cannot have a guard. */
 static GMutexLocker *
 lock_for (HwLink *link)
 {
@@ -191,7 +194,8 @@ hw_guards_relate (HwLink *link, gboolean is_blocking)
       HwGuard *guard = at->data;
       gboolean is_home = g_atomic_pointer_get (&guard->thread) == g_thread_self ();
       gboolean is_in_callback = is_home && guard->is_in_callback;
-      /* Python blocks by running an asynchronous call in a context of its own. */
+      /* An asynchronous call in another main context also counts as blocking, because that is how
+       * Python makes its blocking calls. */
       gboolean blocks = is_blocking || guard->context != get_context ();
 
       if (!is_of (guard, link) ||
@@ -270,7 +274,7 @@ hw_guards_waive (HwLink *link, const char *key)
       if (!guard->is_strict)
         blocked = g_slist_prepend (blocked, guard);
     }
-  /* Only this thread can end these handlers. */
+  /* The guards stay valid without the lock, because only this thread can end their handlers. */
   g_clear_pointer (&locker, g_mutex_locker_free);
   for (GSList *at = blocked; at != NULL; at = at->next)
     {
@@ -307,7 +311,8 @@ hw_guards_want_mark (HwLink *link, const char *bus)
   return FALSE;
 }
 
-/* Compares only the text before the first wildcard, because matching is up to headwayd. */
+/* Compares only the text before the first wildcard, so it may return TRUE for a topic that does not
+ * match. The exact matching is left to headwayd. */
 static gboolean
 may_match (const HwGuard *self, const char *topic)
 {

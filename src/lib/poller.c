@@ -1,4 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* HeadwayPoller, which lets a foreign event loop wait for a GMainContext through one epoll
+ * descriptor. */
 #include "config.h"
 
 #include "lib/pump.h"
@@ -35,8 +37,9 @@ struct _HeadwayPoller
   int epoll_fd;          /* owned */
   int epoll_errno;       /* why `epoll_fd` is -1 */
   GArray *wanted;        /* GPollFD (owned) */
-  /* int (owned). epoll watches copies, because a source may close its descriptor at any time, and
-   * an entry cannot be removed through a closed descriptor. */
+  /* int (owned): duplicates of the descriptors in `wanted`. epoll watches these, because a source
+   * may close its descriptor at any time, and an entry cannot be removed through a closed
+   * descriptor. */
   GArray *copies;
 };
 
@@ -136,7 +139,8 @@ headway_poller_finalize (GObject *object)
 {
   HeadwayPoller *self = HEADWAY_POLLER (object);
 
-  /* Closing is enough here. Removing entries would affect a parent that shares the descriptor. */
+  /* The descriptors are only closed. After a fork(), the epoll instance is shared, and removing its
+   * entries would remove them for the parent too. */
   for (guint i = 0; i < self->copies->len; i++)
     close (g_array_index (self->copies, int, i));
   if (self->epoll_fd >= 0)

@@ -16,7 +16,8 @@ static int generation;
 static gboolean uses_dbus, lost_dbus;
 static gboolean uses_thread_pool, lost_thread_pool;
 
-/* GDBus registers this type when it first connects, also for a connection of the application. */
+/* GDBus registers the type GDBusAuth when it first connects. So the type shows that D-Bus was used,
+ * even if only by the application itself. */
 static void
 before_fork (void)
 {

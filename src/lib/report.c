@@ -35,7 +35,8 @@ is_gjs (void)
   return g_type_from_name ("GjsContext") != 0;
 }
 
-/* PyGObject then drops each message for a handler that is written in Python. */
+/* Whether the Python interpreter is shutting down. PyGObject then drops each message for a log
+ * handler that is written in Python. */
 static gboolean
 has_python_ended (void)
 {
@@ -43,7 +44,8 @@ has_python_ended (void)
   int (*is_finalizing) (void);
 
   *(void **) &is_finalizing = symbol != NULL ? symbol : dlsym (RTLD_DEFAULT, "_Py_IsFinalizing");
-  /* The error of a lookup is not the program's, and would leak if the thread ends during exit(). */
+  /* Clear the error of a failed dlsym(). The program must not see it, and its memory would leak if
+   * the thread ends during exit(). */
   while (dlerror () != NULL)
     continue;
   return is_finalizing != NULL && is_finalizing ();
@@ -64,7 +66,8 @@ write_directly (const char *domain, GLogLevelFlags level, const char *text)
   g_log_writer_default (level, fields, G_N_ELEMENTS (fields), NULL);
 }
 
-/* Precondition: `lock` is held; it is released meanwhile. */
+/* Logs and removes the first report. Precondition: `lock` is held. It is released while the message
+ * is being logged. */
 static void
 log_first (gboolean may_call_handlers)
 {
@@ -99,7 +102,9 @@ on_idle (gpointer unused)
   return G_SOURCE_REMOVE;
 }
 
-/* GJS aborts if another thread calls a log handler that is written in JavaScript. */
+/* Has the main loop log the first report, because GJS aborts if another thread calls a log handler
+ * that is written in JavaScript. If the main loop does not run in time, the report goes to the
+ * default writer. */
 static void
 log_first_in_main_loop (void)
 {
@@ -168,7 +173,8 @@ static void G_GNUC_PRINTF (4, 0) add_report (
   g_mutex_lock (&lock);
   is_exit_watched = is_exit_watched || atexit (finish_at_exit) == 0;
   g_queue_push_tail (&reports, report);
-  /* With the signal mask of the caller, because the children of a handler inherit it. */
+  /* Unlike the library's other threads, this one keeps the signal mask of the caller, because any
+   * process that a log handler starts inherits it. */
   if (!has_thread)
     g_thread_unref (g_thread_new ("headway-log", run, NULL));
   has_thread = TRUE;
@@ -248,11 +254,12 @@ on_gio_message (const char *domain, GLogLevelFlags level, const char *text, gpoi
   write_directly (domain, level, text);
 }
 
-/* Recursion stays fatal in other domains, because it is also in the default mask of each. */
+/* This clears the flag for recursion in the global fatal mask. Recursion stays fatal in all other
+ * domains, because the flag is also in the default mask of each domain. */
 void
 hw_report_divert_gio (void)
 {
-  /* The proxy settings may be in dconf. */
+  /* dconf is included because GIO may read the proxy settings from it. */
   static const char *const domains[] = { "GLib-GIO", "dconf" };
   static gsize is_done;
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* Decides when anything in the library tries again, so that all of it treats a struggling server
- * alike. Which errors are worth another attempt depends on the operation, and is left to it. */
+/* Decides when anything in the library tries again, so that all its parts treat a struggling server
+ * alike. Which errors are worth another attempt depends on the operation, so the caller decides
+ * that. */
 #include "config.h"
 
 #include "lib/retry.h"
@@ -26,7 +27,8 @@ hw_retry_choose_delay (HwRetry *self, const GError *error, guint retry_ms, gint6
     self->failed_us = 0;
   if (*since_us == 0)
     *since_us = now_us;
-  /* headwayd's own rate limit always lets a publish through in the end. A proxy may never do so. */
+  /* headwayd's own rate limit always lets a publish through in the end, so it has no deadline. The
+   * rate limit of a proxy may never do so. */
   if (!self->has_deadline || g_str_equal (hw_failure_of (error)->name, "RateLimited"))
     return delay_ms;
   left_ms = (is_throttled ? THROTTLED_MAX_MS : retry_ms) - (now_us - *since_us) / 1000;

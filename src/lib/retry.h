@@ -1,16 +1,19 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* The delays and deadlines for repeating an operation that has failed. */
 #pragma once
 
 #include "lib/dbus.h"
 
 G_BEGIN_DECLS
 
-/* The backoff starts at 0.1 s and doubles up to one of these. The longer one is for subscribers and
- * handlers, which may be many and have nothing to send. */
+/* The backoff starts at 0.1 s and doubles up to one of these limits. The longer limit is for
+ * subscribers and handlers, of which there may be many, and which have nothing waiting to be
+ * sent. */
 #define HW_RETRY_SENDER_MS   1000
 #define HW_RETRY_LISTENER_MS 3000
 
-/* The pause between two attempts. It is a part of its owner, which sets the first five members. */
+/* The state of the pauses between attempts. It is embedded in its owner, which sets the first five
+ * members. */
 typedef struct
 {
   HwPump *pump;     /* borrowed until hw_retry_stop() */
@@ -20,8 +23,8 @@ typedef struct
   gboolean has_deadline; /* give up after the client's `retry-ms` */
 
   guint backoff_ms;    /* 0: no failures since hw_retry_reset() */
-  gint64 failed_us;    /* the first of those failures; 0: none */
-  gint64 throttled_us; /* the same for rate limits, which have a deadline of their own */
+  gint64 failed_us;    /* when the first of those failures happened; 0: none */
+  gint64 throttled_us; /* like `failed_us`, for rate limits, which have their own deadline */
   GSource *timer;      /* owned; NULL unless an attempt is waiting */
   HwRemote watch;
 } HwRetry;
@@ -32,7 +35,8 @@ gint64 hw_retry_choose_delay (HwRetry *self, const GError *error, guint retry_ms
 gboolean hw_retry_schedule (HwRetry *self, const GError *error);
 void hw_retry_schedule_in (HwRetry *self, guint delay_ms);
 /* Ends the pause and returns TRUE if headwayd has come back on the message bus since the last call.
- * Publishers do not use this, because they would overtake the handlers that register again. */
+ * Publishers do not use this, because their events would then arrive before the handlers have
+ * registered again. */
 gboolean hw_retry_watch_daemon (HwRetry *self);
 /* Returns: TRUE if the link has replaced the connection that hw_retry_watch_daemon() was using. The
  * next call of that function then watches the new one. */

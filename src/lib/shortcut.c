@@ -21,26 +21,29 @@
 #define TIMEOUT_US   (HW_CALL_TIMEOUT_MS * G_TIME_SPAN_MILLISECOND)
 #define ID_PREFIX    "{\"id\":"
 
-/* The publishes that have to succeed as calls before a socket is worth opening. A refusal ends the
- * socket, and seldom comes alone. */
+/* How many publishes have to succeed as D-Bus calls before a socket is worth opening: at first,
+ * after headwayd has refused a line, and after it has refused to open the socket. A refused line
+ * ends the socket, and more refusals are likely to follow. */
 #define CALLS_AT_FIRST      2
 #define CALLS_AFTER_REFUSAL 16
 #define CALLS_AFTER_DENIAL  1000
-/* headwayd closes a socket after such a pause, so rarer publishes get none. */
+/* headwayd closes a socket that has been idle for this long, so no socket is opened for publishes
+ * that are rarer than that. */
 #define IDLE_US (2 * G_TIME_SPAN_SECOND)
-/* How long a call that is no publish waits behind cancelled lines. headwayd only has to take them
- * first, and their answers may be held up by a handler or the disk. */
+/* How long a call that is not a publish waits behind the lines of cancelled publishes. To keep the
+ * order, headwayd only has to read those lines first. Their answers may take much longer, because
+ * of a handler or the disk. */
 #define HEAD_START_US G_TIME_SPAN_SECOND
 
-/* The way to one bus. */
+/* The socket for one bus, and the publishes that are under way on it. */
 typedef struct
 {
-  HwShortcut *shortcut; /* borrowed: has self */
+  HwShortcut *shortcut; /* borrowed: contains self */
   char *bus;            /* owned, nullable */
-  guint n_calls_left;   /* until the socket is opened */
+  guint n_calls_left;   /* the publishes to make as D-Bus calls before the socket is opened */
   gint64 used_us;
   HwRemote opening;
-  GDBusConnection *connection; /* owned while there is `reader`: has opened the socket */
+  GDBusConnection *connection; /* owned while there is `reader`: opened the socket */
   int fd;                      /* owned while there is `reader` */
   GSource *reader;             /* owned, nullable */
   GSource *writer;             /* owned, nullable */
@@ -60,13 +63,15 @@ struct _HwShortcut
   HwCall *first;      /* borrowed, nullable: the first call of the lane, while it waits here */
   Route *route;       /* of `first` */
   gint64 deadline_us; /* of `first` */
-  GSource *alarm;     /* owned: rings by that deadline */
+  GSource *alarm;     /* owned: fires at that deadline, or earlier */
   gboolean is_advancing;
 };
 
 /* --- Sockets -------------------------------------------------------------------------------- */
 
-/* @doubt: (nullable): the error of the first call, if headwayd may have taken unanswered lines. */
+/* Closes the socket. @doubt: (nullable): given if headwayd may have published lines that it has not
+ * answered. Their calls are then marked as in doubt, and the first call of the lane gets this
+ * error. */
 static void
 close_route (Route *self, const GError *doubt)
 {
@@ -101,8 +106,8 @@ close_route (Route *self, const GError *doubt)
   self->n_calls_left = MAX (self->n_calls_left, CALLS_AT_FIRST);
 }
 
-/* Returns: whether to wait for room. Leaves errors to on_readable(), which finds the last answers.
- */
+/* Writes as much as the socket takes. Returns: whether to wait for room. Errors are left to
+ * on_readable(), which still reads the last answers. */
 static gboolean
 send_some (Route *self)
 {
@@ -181,7 +186,8 @@ take_answer (Route *self, const char *answer, gsize length)
   if (call->line.id > 0)
     return;
   call->line.error = read_refusal (self, json);
-  /* Behind another refusal, this one is out of date when its call is first in line. */
+  /* An earlier line was refused too, so this refusal will be out of date by the time its call is
+   * the first of the lane. Without the error, the call is sent again then. */
   if (self->n_calls_left > 0)
     {
       call->may_be_stored |= hw_failure_of (call->line.error)->may_be_stored;
@@ -190,7 +196,8 @@ take_answer (Route *self, const char *answer, gsize length)
   self->n_calls_left = CALLS_AFTER_REFUSAL;
 }
 
-/* Returns: (nullable): NULL if all routes still have lines for other buses. */
+/* Returns the route for @bus. If there is none, it takes over the idle route that was used least
+ * recently. Returns NULL if all routes still have lines for other buses. */
 static Route *
 take_route (HwShortcut *self, const char *bus)
 {
@@ -222,7 +229,8 @@ find_busy_route (HwShortcut *self, const char *bus)
 
 /* --- Order ---------------------------------------------------------------------------------- */
 
-/* Precondition: the socket is open. */
+/* Whether a line on this socket could arrive before something that was sent earlier. Precondition:
+ * the socket is open. */
 static gboolean
 may_overtake (Route *self)
 {
@@ -270,8 +278,9 @@ open_route (HwShortcut *self)
                   g_variant_new_parsed ("('ndjson', {'as-calls': <true>})"), on_opened);
 }
 
-/* An asynchronous publish must leave even if its main context does not run. So it is a call while
- * the socket opens, unless the tests ask for no calls. */
+/* Whether the first call waits for the socket of @route to open, which happens only in tests that
+ * ask for no D-Bus calls. Normally it is sent as a D-Bus call meanwhile, because an asynchronous
+ * publish must leave even if its main context does not run. */
 static gboolean
 waits_for_socket (HwShortcut *self, Route *route)
 {
@@ -279,7 +288,7 @@ waits_for_socket (HwShortcut *self, Route *route)
          route->opening.pump != NULL;
 }
 
-/* Sends the first call one way or the other, unless it has to wait. */
+/* Sends the first call on the socket or through the message bus, unless it has to wait. */
 static void
 dispatch (HwShortcut *self)
 {
@@ -289,7 +298,7 @@ dispatch (HwShortcut *self)
 
   if (call->line.bytes > 0)
     return;
-  /* The lines of cancelled calls keep their place in the order. */
+  /* Wait for the lines of cancelled calls, which keep their place in the order. */
   if (route->calls.length > 0 && is_usable (self))
     return;
   if (is_wanted && route->reader == NULL && route->opening.pump == NULL)
@@ -300,7 +309,9 @@ dispatch (HwShortcut *self)
     use_message_bus (self);
 }
 
-/* The socket may have ended while the main context did not run, and the call must leave anyway. */
+/* Sends the first call at once. If writing its line fails, the call goes through the message bus
+ * instead. That happens when headwayd has closed the socket while the main context did not run, and
+ * the call must leave even if the context still does not run. */
 static void
 send_first (HwShortcut *self)
 {
@@ -315,7 +326,8 @@ send_first (HwShortcut *self)
   use_message_bus (self);
 }
 
-/* Setting an alarm costs a system call, so it may ring early. */
+/* Makes the alarm fire no later than @time_us. An alarm that is set for an earlier time is left
+ * alone, because setting it costs a system call. */
 static void
 ring_by (HwShortcut *self, gint64 time_us)
 {
@@ -331,7 +343,7 @@ conclude (HwShortcut *self)
   HwCall *call = self->first;
   g_autoptr (GError) error = g_steal_pointer (&call->line.error);
 
-  /* A call creates the bus again. */
+  /* The bus has been closed. Repeating the publish as a D-Bus call creates it again. */
   if (hw_failure_is (error, HEADWAY_ERROR_CLOSED))
     {
       use_message_bus (self);
@@ -358,7 +370,7 @@ advance (HwShortcut *self)
   ring_by (self, self->deadline_us);
 }
 
-/* FALSE: nothing more has come. */
+/* Reads and handles the answers that have arrived. Returns: FALSE if nothing could be read. */
 static gboolean
 read_answers (Route *self)
 {
@@ -393,7 +405,8 @@ on_readable (int fd, GIOCondition condition, gpointer user_data)
   return G_SOURCE_CONTINUE;
 }
 
-/* Whatever is wrong, the call reports it in its own words. */
+/* An error in opening the socket is not reported. The publishes go on as D-Bus calls, which report
+ * any real problem with their own errors. */
 static void
 on_opened (GObject *source, GAsyncResult *result, gpointer user_data)
 {
@@ -414,7 +427,8 @@ on_opened (GObject *source, GAsyncResult *result, gpointer user_data)
   advance (self);
 }
 
-/* The application may have kept its context from running, and the answer be there. */
+/* Handles the deadline of the first call. It reads the socket first, because the answer may have
+ * arrived while the application kept its main context from running. */
 static void
 time_out (HwShortcut *self)
 {
@@ -425,7 +439,7 @@ time_out (HwShortcut *self)
     continue;
   if (has_answer (self->first))
     return;
-  /* It has waited behind the lines of cancelled calls. */
+  /* The call was never sent, because it has waited behind the lines of cancelled calls. */
   if (self->first->line.bytes == 0 && self->route->calls.length > 0)
     self->first->line.error = headway_error_from_dbus (error, self->route->bus);
   close_route (self->route, error);
@@ -491,8 +505,9 @@ hw_shortcut_wake (HwShortcut *self)
     ring_by (self, 0);
 }
 
-/* Without a key, a call could not be repeated after a break. headwayd lets principals take turns.
- */
+/* Only a call with a key is sent ahead, because any other could not be repeated if the connection
+ * breaks. It must also have the principal of the first call, because headwayd lets principals take
+ * turns. */
 gboolean
 hw_shortcut_send_ahead (HwShortcut *self, HwCall *call)
 {
@@ -535,7 +550,7 @@ HwShortcut *
 hw_shortcut_new (HwPump *pump, HwPumpFunc fill, gpointer lane)
 {
   HwShortcut *self = g_new (HwShortcut, 1);
-  /* Lets the tests run on either path. */
+  /* This variable lets the tests choose between the socket and D-Bus calls. */
   const char *n_calls = g_getenv ("HEADWAY_TEST_FIRST_CALLS");
 
   *self = (HwShortcut){ .pump = pump, .fill = fill, .lane = lane };

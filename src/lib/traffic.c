@@ -3,20 +3,22 @@
 
 #include "lib/traffic.h"
 
-/* Belongs to its connection. */
+/* The state for one connection, which owns it. */
 typedef struct
 {
   guint32 sent_serial;
   guint32 arrived_serial;
-  /* nullable: has unanswered lines that no call has followed; this struct if several have */
+  /* nullable: the socket that has unanswered lines after which no D-Bus call was sent; a pointer to
+   * this struct if several sockets have such lines */
   gconstpointer socket;
   guint n_writes;
-  guint n_requests; /* that of the process at the last call */
+  guint n_requests; /* the process-wide `n_requests` at the last call on this connection */
 } Traffic;
 
 static GMutex lock;
-/* The calls of all connections that are no publishes. The message bus keeps no order between two
- * connections, but a call seldom overtakes one of these, and a line nearly always would. */
+/* Counts the calls on all connections that are not publishes. The message bus keeps no order
+ * between two connections. Still, a D-Bus call seldom overtakes a call on another connection,
+ * whereas a line on a socket nearly always would. */
 static guint n_requests;
 
 static Traffic *
@@ -64,8 +66,10 @@ hw_traffic_add_sent (GDBusConnection *connection)
   g_mutex_unlock (&lock);
 }
 
-/* The call stands for the lines before it, whose own thread may not read their answers for long,
- * and for the requests on other connections. Even a blocking publish counts if there are any. */
+/* Once this call is answered, the lines that were written before it have arrived too, so they need
+ * no further tracking. That matters because their own thread may not read their answers for a long
+ * time. The call likewise stands in for earlier requests on other connections. If it stands in for
+ * either, it is tracked even if it is a blocking publish. */
 void
 hw_traffic_add_call (GDBusConnection *connection,
                      gboolean is_publish,
@@ -115,7 +119,8 @@ hw_traffic_remove_lines (GDBusConnection *connection, gconstpointer socket)
   g_mutex_unlock (&lock);
 }
 
-/* The serial of the thread also covers what it has sent without the library. */
+/* The last serial of the calling thread is checked too, because it covers messages that the thread
+ * has sent without the library. */
 gboolean
 hw_traffic_is_ahead (GDBusConnection *connection, gconstpointer socket)
 {

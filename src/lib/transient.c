@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* Transient values end with a presence, because libsoup cannot read responses while it is still
- * sending a request body. After a failed poll the library publishes its values again whatever
- * the next response is, because the 201 that announced a new presence may have been lost. */
+/* Over HTTP, transient values end with a named presence that the thread keeps alive by long
+ * polling. An endless request body cannot serve for that, because libsoup cannot read responses
+ * while it is still sending a body. */
 #include "config.h"
 
 #include "lib/transient.h"
@@ -31,7 +31,7 @@ struct _HwTransients
   HwCall *poll;        /* owned, nullable */
   gint64 polled_us;    /* when the last poll began */
   gboolean is_refused; /* the last poll has failed with a lasting error */
-  HwRetry retry;       /* of the poll */
+  HwRetry retry;       /* the pause before the next poll */
 
   GMutex lock;        /* guards the members below */
   GHashTable *values; /* owned: "BUS TOPIC" -> Value */
@@ -87,7 +87,8 @@ hw_transients_note (HwTransients *self, const char *bus, const HeadwayEvent *dra
   if (hw_transients_is_inherited (self))
     return;
   locker = g_mutex_locker_new (&self->lock);
-  /* The old value that is under way may arrive after this event, which then has to follow it. */
+  /* The thread is restoring the old value of this topic right now, and that publish may arrive
+   * after this event. So this event has to be published once more after it. */
   is_racing = g_strcmp0 (name, self->sending) == 0;
   if (!is_racing && !hw_draft_is_transient_value (draft))
     {
@@ -101,8 +102,10 @@ hw_transients_note (HwTransients *self, const char *bus, const HeadwayEvent *dra
   g_hash_table_insert (self->values, g_steal_pointer (&name), value);
 }
 
-/* A value that was noted while no headwayd was running keeps its key, because the application's own
- * call may still deliver it. An older key would make a durable bus skip the value. */
+/* Updates all values when headwayd has left or returned. A return makes them due to be published
+ * again. A departure removes their idempotency keys, which would make a durable bus skip the values
+ * as duplicates. A value that was noted while no headwayd was running keeps its key, because the
+ * application's own call may still deliver it. */
 static void
 take_change (HwTransients *self, gboolean has_left, gboolean has_returned)
 {
@@ -140,7 +143,8 @@ take_poll_error (HwTransients *self, const GError *error, gboolean was_present)
 {
   gboolean is_refused = !hw_failure_is_transient (error) && !hw_failure_of (error)->is_overload;
 
-  /* A proxy may pass the publishes but not this route, and their error would not say so. */
+  /* A proxy may pass publishes but not this route. The errors of the publishes would not name that
+   * cause, so it is logged here. */
   if (is_refused && !self->is_refused &&
       (was_present || !hw_failure_is (error, HEADWAY_ERROR_NOT_AUTHORIZED)))
     hw_report (G_LOG_DOMAIN, G_LOG_LEVEL_MESSAGE,
@@ -151,8 +155,8 @@ take_poll_error (HwTransients *self, const GError *error, gboolean was_present)
   hw_retry_schedule (&self->retry, error);
 }
 
-/* After a failure the values are restored whatever the next response is, because the one that
- * reported a new presence may have been lost. */
+/* After a failed poll, the values are published again whatever the next response is, because the
+ * 201 response that announced a new presence may have been lost. */
 static void
 on_polled (HwCall *call, gpointer user_data)
 {
@@ -170,7 +174,8 @@ on_polled (HwCall *call, gpointer user_data)
     {
       hw_retry_reset (&self->retry);
       self->is_refused = FALSE;
-      /* A server that never holds a poll must not cause a busy loop. */
+      /* Pause if the server has answered at once, so that a server that never holds a poll does not
+       * cause a busy loop. */
       hw_retry_schedule_in (&self->retry, was_present && !was_held ? HW_RETRY_SENDER_MS : 0);
     }
   g_cancellable_cancel (self->gate);
@@ -189,7 +194,7 @@ start_poll (gpointer user_data)
   return G_SOURCE_REMOVE;
 }
 
-/* No call of the application could return this error. */
+/* An error is logged, because there is no call of the application that could return it. */
 static void
 on_published (HwCall *call, gpointer user_data)
 {

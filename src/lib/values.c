@@ -3,7 +3,8 @@
 
 #include "lib/values.h"
 
-/* The id alone does not identify an event, because ids start again in a new epoch. */
+/* The value that was last delivered for a topic. It has the timestamp as well as the id, because
+ * ids start again in a new epoch. */
 typedef struct
 {
   guint64 id;

@@ -18,12 +18,13 @@ void hw_value_tracker_free (HwValueTracker *self);
 
 /* Whether the application already has @event as the value of its topic. */
 gboolean hw_value_tracker_has (HwValueTracker *self, HeadwayEvent *event);
-/* Takes every event and notice in stream order, whether it is delivered or not. */
+/* Must be given every event and notice in stream order, whether it is delivered or not. */
 void hw_value_tracker_update (HwValueTracker *self, HeadwayEvent *event);
 /* Whether headwayd is sending all values again. */
 gboolean hw_value_tracker_is_resetting (HwValueTracker *self);
-/* If the head of @events ends a reset, puts a retained `null` before it for each value that is
- * gone. These events get @id, because the id of the real removal is lost with the gap. */
+/* If the first of @events is the notice that headwayd has sent all values again, this puts a
+ * retained `null` before it for each value that is gone. These events get @id, because the id of
+ * the real removal was lost in the gap. */
 void hw_value_tracker_insert_removals (HwValueTracker *self, GQueue *events, guint64 id);
 
 G_END_DECLS
