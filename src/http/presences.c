@@ -140,7 +140,7 @@ refuse_poll (HwHttpRequest *request)
  * longer valid, this ends it and returns NULL. That case arises because a renewed token has the
  * same account as the old one, whose transient values are gone. */
 static Entry *
-find_entry (HwHttpRequest *request, const char *name)
+find_entry_or_end_stale (HwHttpRequest *request, const char *name)
 {
   GHashTable *entries = get_entries (request->context, hw_caller_get_account (&request->caller));
   Entry *self = entries != NULL ? g_hash_table_lookup (entries, name) : NULL;
@@ -177,7 +177,7 @@ serve_poll (HwHttpRequest *request, GError **error)
 
   if (!check_name (name, error) || !hw_http_query_get_wait (request->query, &wait_us, error))
     return FALSE;
-  self = find_entry (request, name);
+  self = find_entry_or_end_stale (request, name);
   if (self == NULL)
     {
       self = add_entry (request, name, error);
@@ -235,7 +235,7 @@ hw_http_presences_apply (HwHttpRequest *request, HwBatch *batch, GError **error)
     return TRUE;
   if (!check_name (name, error))
     return FALSE;
-  self = find_entry (request, name);
+  self = find_entry_or_end_stale (request, name);
   if (self == NULL)
     {
       g_set_error (error, HW_ERROR, HW_ERROR_UNAVAILABLE,
