@@ -78,7 +78,7 @@ chunk_free (gpointer data)
 }
 
 static void
-drop_output (HwDBusConnection *self)
+shut_down_socket (HwDBusConnection *self)
 {
   /* The shutdown also ends the input of the inbox, which is how a failed write closes the
    * connection. */
@@ -107,7 +107,7 @@ write_chunks (HwDBusConnection *self)
       chunk->written += n;
       self->unwritten -= n;
       if (result == G_POLLABLE_RETURN_FAILED)
-        drop_output (self);
+        shut_down_socket (self);
       else if (n == rest.size)
         chunk_free (g_queue_pop_head (&self->chunks));
     }
@@ -291,7 +291,7 @@ fail_calls (HwDBusConnection *self)
 static void
 disconnect (HwDBusConnection *self)
 {
-  drop_output (self);
+  shut_down_socket (self);
   g_clear_pointer (&self->inbox, hw_dbus_inbox_free);
   self->has_lost_calls = TRUE;
 }
