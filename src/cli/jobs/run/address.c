@@ -57,7 +57,7 @@ hw_run_address_follow (HwRunQueue *queue)
 }
 
 gboolean
-hw_run_address_is_stale (HwRunQueue *queue)
+hw_run_address_probe_stale (HwRunQueue *queue)
 {
   g_autofree char *announced = NULL;
 

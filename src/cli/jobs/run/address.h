@@ -20,7 +20,7 @@ void hw_run_address_follow (HwRunQueue *queue);
 /* For the worker: whether its address no longer works. On D-Bus, this tries to reconnect, and is
  * TRUE if no message bus can be reached. Over HTTP, it is TRUE if a caller has announced a
  * different address. */
-gboolean hw_run_address_is_stale (HwRunQueue *queue);
+gboolean hw_run_address_probe_stale (HwRunQueue *queue);
 /* Runs @command with the address of the latest caller, and waits for it. */
 void hw_run_address_hand_over (HwRunQueue *queue, char **command);
 

@@ -31,7 +31,7 @@ is_older (const char *folder, const char *name, gint64 seconds)
 
 /* Discards the dead letters of @record if @discards. Returns: whether all its jobs are finished. */
 static gboolean
-visit_jobs (HwRunQueue *queue, const char *record, gboolean discards)
+check_or_discard_jobs (HwRunQueue *queue, const char *record, gboolean discards)
 {
   for (guint64 offset = 0;; offset += ROWS_PER_CALL * sizeof (HwRunRow))
     {
@@ -72,7 +72,8 @@ expire_record (HwRunQueue *queue, const char *record)
   int lock = hw_run_record_open (record, "command", O_RDWR, NULL);
 
   if ((lock < 0 || flock (lock, LOCK_EX | LOCK_NB) == 0) &&
-      (queue == NULL || (visit_jobs (queue, record, FALSE) && visit_jobs (queue, record, TRUE))))
+      (queue == NULL || (check_or_discard_jobs (queue, record, FALSE) &&
+                         check_or_discard_jobs (queue, record, TRUE))))
     hw_run_remove_folder (record);
   if (lock >= 0)
     close (lock);

@@ -342,7 +342,7 @@ hw_run_launch_worker (HwRunQueue *queue, GError **error)
 }
 
 gboolean
-hw_run_has_old_worker (HwRunQueue *queue)
+hw_run_probe_old_worker (HwRunQueue *queue)
 {
   int lock = hw_run_record_open (queue->folder, LOCK_FILE, O_RDONLY, NULL);
   gboolean is_old = lock >= 0;

@@ -21,7 +21,7 @@ G_BEGIN_DECLS
 /* Starts a worker unless the queue has one, and waits until the new worker is running. */
 gboolean hw_run_launch_worker (HwRunQueue *queue, GError **error);
 /* Whether the queue has a worker of version 0.4. Finding that out may start a new worker. */
-gboolean hw_run_has_old_worker (HwRunQueue *queue);
+gboolean hw_run_probe_old_worker (HwRunQueue *queue);
 /* Returns: the nice value of the queue's worker if that is known and positive, and otherwise 0. */
 int hw_run_find_worker_nice (HwRunQueue *queue);
 /* Warns if the worker lacks one of the Unix groups of this process. */

@@ -99,7 +99,7 @@ hw_run_place_check (HwRunQueue *queue,
   GStatBuf status = { 0 };
 
   if (command->place.mounts == 0 || !may_be_elsewhere (queue, command->place.mounts) ||
-      hw_run_has_old_worker (queue))
+      hw_run_probe_old_worker (queue))
     return TRUE;
   if (!hw_run_record_write (queue->folder, name, O_CREAT, 0, "", 0, error))
     return FALSE;

@@ -30,7 +30,7 @@ get_settled_mtime_ns (const char *folder)
 }
 
 gboolean
-hw_run_read_notes (HwRunQueue *queue, gboolean is_worker)
+hw_run_handle_notes (HwRunQueue *queue, gboolean is_worker)
 {
   gint64 mtime_ns = get_settled_mtime_ns (queue->folder);
   g_autoptr (GDir) entries = NULL;
@@ -52,7 +52,7 @@ hw_run_read_notes (HwRunQueue *queue, gboolean is_worker)
        * changing the modification time. */
       queue->quiet_mtime_ns = 0;
       if (is_reading)
-        has_queued = hw_run_submission_note_cut (queue, name) || has_queued;
+        has_queued = hw_run_submission_queue_cut_job (queue, name) || has_queued;
       else if (is_worker)
         hw_run_place_answer (queue, name);
     }
@@ -159,7 +159,7 @@ hw_run_prepare_retry (
 gboolean
 hw_run_resume_queue (HwRunQueue *queue, GError **error)
 {
-  int is_busy = hw_run_read_notes (queue, FALSE) ? 1 : hw_run_queue_is_busy (queue, NULL, error);
+  int is_busy = hw_run_handle_notes (queue, FALSE) ? 1 : hw_run_queue_is_busy (queue, NULL, error);
 
   return is_busy == 0 || (is_busy > 0 && hw_run_launch_worker (queue, error));
 }

@@ -14,7 +14,7 @@ int hw_run_resume_all (HwCli *cli);
 /* Handles the notes in the directory of @queue. A note is a file that another process has left
  * there: reading.RECORD (see submission.h), or probe.RECORD (see place.h), which is answered only
  * if @is_worker. Returns: whether a job was queued for input that was cut off. */
-gboolean hw_run_read_notes (HwRunQueue *queue, gboolean is_worker);
+gboolean hw_run_handle_notes (HwRunQueue *queue, gboolean is_worker);
 
 /* The following functions do nothing unless @bus is a queue of commands. */
 

@@ -293,7 +293,7 @@ check_versions (HwRunQueue *queue, HwRunCommand *command, GError **error)
                          _ (
                            "headwayd is too old for --at, --in, --after and --priority; restart it "
                            "if it has been upgraded"));
-  else if (option != NULL && hw_run_has_old_worker (queue))
+  else if (option != NULL && hw_run_probe_old_worker (queue))
     g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_FAILED,
                  _ ("queue \"%s\" still has a worker of an older version, which lacks %s; wait "
                     "until its jobs are finished, or choose another queue with --queue"),
@@ -343,7 +343,7 @@ apply_batch_limit (HwRunSubmission *submission, guint limit, GError **error)
   /* Lower the limit in any case if headwayd or the worker is of version 0.4, which cannot limit a
    * single batch. */
   is_kept = submission->command->cap > 0 && hw_run_queue_fetch_limit (queue) > limit &&
-            hw_run_submission_has_other_batch (submission) && !hw_run_has_old_worker (queue);
+            hw_run_submission_has_other_batch (submission) && !hw_run_probe_old_worker (queue);
   is_set = !is_kept && hw_run_queue_set_limit (queue, limit, error);
   close (lock);
   if (is_set)
@@ -449,7 +449,7 @@ continue_batch (HwRunQueue *queue, const char *topic)
   g_autoptr (GError) error = NULL;
   g_autoptr (HwRunSubmission) submission = NULL;
 
-  hw_run_read_notes (queue, FALSE);
+  hw_run_handle_notes (queue, FALSE);
   submission = hw_run_submission_reopen (queue, topic, &command, &error);
   if (submission == NULL || !check_versions (queue, &command, &error))
     return hw_cli_fail (error);

@@ -455,7 +455,7 @@ hw_run_submission_resend (HwRunSubmission *self, guint64 *n_unsent, guint64 *n_d
 /* --- Input that was cut off ------------------------------------------------------------------ */
 
 gboolean
-hw_run_submission_note_cut (HwRunQueue *queue, const char *name)
+hw_run_submission_queue_cut_job (HwRunQueue *queue, const char *name)
 {
   g_autofree char *path = g_build_filename (queue->folder, name, NULL);
   char *record = g_build_filename (queue->folder, name + strlen (HW_RUN_READING_PREFIX), NULL);

@@ -68,6 +68,6 @@ gboolean hw_run_submission_has_other_batch (HwRunSubmission *self);
 
 /* Queues the failing job that stands for lost input, if the input of a batch was cut off. @name:
  * the batch's file reading.RECORD. Returns: whether that job is queued. */
-gboolean hw_run_submission_note_cut (HwRunQueue *queue, const char *name);
+gboolean hw_run_submission_queue_cut_job (HwRunQueue *queue, const char *name);
 
 G_END_DECLS

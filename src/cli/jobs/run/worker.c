@@ -240,7 +240,7 @@ finish (
    * failure. */
   if (series->command.takes_item &&
       (job->index + 1) * sizeof job->row >= hw_run_record_measure (job->record, "jobs"))
-    hw_run_read_notes (self->queue, TRUE);
+    hw_run_handle_notes (self->queue, TRUE);
   report (self, job, deliveries, n_deliveries, FALSE);
   hw_run_roster_wake (self->roster, id);
 }
@@ -541,10 +541,10 @@ on_awaited (Worker *self)
 }
 
 static gboolean
-has_lost_session (Worker *self)
+probe_lost_session (Worker *self)
 {
   return headway_worker_get_state (self->worker) != HEADWAY_STATE_LIVE &&
-         hw_run_address_is_stale (self->queue);
+         hw_run_address_probe_stale (self->queue);
 }
 
 /* Stops the worker if its session has ended and no command is running. Outcomes that it could not
@@ -554,7 +554,7 @@ check_session (Worker *self)
 {
   guint ticks_max = hw_run_is_unit () ? HW_CLI_RECONNECT_SECONDS * TICKS_PER_SECOND : 0;
 
-  if (g_hash_table_size (self->tasks) > 0 || !has_lost_session (self))
+  if (g_hash_table_size (self->tasks) > 0 || !probe_lost_session (self))
     self->n_stale_ticks = 0;
   else if (++self->n_stale_ticks > ticks_max && !g_cancellable_is_cancelled (self->stop))
     {
@@ -569,7 +569,7 @@ on_tick (gpointer user_data)
 {
   Worker *self = user_data;
 
-  hw_run_read_notes (self->queue, TRUE);
+  hw_run_handle_notes (self->queue, TRUE);
   check_session (self);
   if (++self->n_ticks % TICKS_PER_SECOND != 0)
     return G_SOURCE_CONTINUE;
@@ -622,12 +622,13 @@ serve_all (Worker *self)
        has_work && hw_run_queue_check (queue, NULL) && hw_run_lock_take (queue);)
     {
       hw_run_place_announce (queue);
-      hw_run_read_notes (queue, TRUE);
+      hw_run_handle_notes (queue, TRUE);
       hw_run_roster_wake_inherited (self->roster);
       serve (self);
       flock (STDIN_FILENO, LOCK_UN);
-      has_work = !g_cancellable_is_cancelled (self->stop) && self->status == HW_CLI_EXIT_OK &&
-                 (hw_run_read_notes (queue, TRUE) || hw_run_queue_is_busy (queue, NULL, NULL) != 0);
+      has_work =
+        !g_cancellable_is_cancelled (self->stop) && self->status == HW_CLI_EXIT_OK &&
+        (hw_run_handle_notes (queue, TRUE) || hw_run_queue_is_busy (queue, NULL, NULL) != 0);
     }
 }
 
