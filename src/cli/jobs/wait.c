@@ -57,7 +57,7 @@ typedef struct
   HwRunQueue *commands;      /* borrowed, nullable: set if the bus is a queue of `headway run` */
   gboolean has_given_up;
   /* The user has been told of a problem that affects the exit status only with --strict. */
-  gboolean has_reservation;
+  gboolean has_caveat;
   int status;
 } Wait;
 
@@ -180,7 +180,7 @@ explain (Wait *self, GVariant *groups)
 /* If the first of @jobs, (nullable), is waiting because the bus has no group yet, tells the user
  * and returns its id. Otherwise returns 0. */
 static guint64
-find_unclaimed (Wait *self, GVariant *jobs)
+say_if_unclaimed (Wait *self, GVariant *jobs)
 {
   g_autoptr (GVariant) job = jobs != NULL && g_variant_n_children (jobs) > 0
                                ? g_variant_get_child_value (jobs, 0)
@@ -211,7 +211,7 @@ show_progress (Wait *self, const guint64 *ids)
       count_job (&counts, job);
     }
   explain (self, groups);
-  find_unclaimed (self, jobs);
+  say_if_unclaimed (self, jobs);
   if (jobs != NULL)
     draw_bar (self, counts);
   else if (groups != NULL && self->groups != NULL && g_variant_n_children (groups) > 0)
@@ -466,7 +466,7 @@ report_counters (Wait *self, GVariant *start, gboolean was_unclaimed)
     self->status = hw_cli_fail (error);
   else if (had_events && g_strcmp0 (epoch, new_epoch) == 0 && report_unmatched (self, groups))
     {
-      self->has_reservation = TRUE;
+      self->has_caveat = TRUE;
       self->status = was_unclaimed ? HW_CLI_EXIT_FAILED : self->status;
     }
   for (gsize i = 0; groups != NULL && i < g_variant_n_children (self->groups); i++)
@@ -617,7 +617,7 @@ await_groups (Wait *self, GVariant *before)
     last_failure_us = MAX (last_failure_us, get_failed_at (jobs->pdata[i]));
   if (first != NULL && hw_cli_unclaimed_update (unclaimed))
     self->unclaimed = unclaimed;
-  unclaimed_id = find_unclaimed (self, first);
+  unclaimed_id = say_if_unclaimed (self, first);
   /* Report dropped events only if the ring is full. A first id above 1 does not prove a loss,
    * because a bus that has replaced a closed one starts above 1 too. */
   if (unclaimed_id > 0 && start != NULL &&
@@ -640,7 +640,7 @@ await_groups (Wait *self, GVariant *before)
     else
       n_older++;
   hw_cli_groups_say_failed (self->bus, n_older);
-  self->has_reservation = hw_cli_unclaimed_report (unclaimed) || n_older > 0;
+  self->has_caveat = hw_cli_unclaimed_report (unclaimed) || n_older > 0;
   if (self->groups != NULL)
     report_counters (self, start, unclaimed_id > 0);
   if (self->groups != NULL && unclaimed_id > 0)
@@ -680,7 +680,7 @@ await_given (Wait *self, GVariant *first, const Options *options)
   g_autoptr (GError) error = NULL;
   g_autoptr (GVariant) failed = NULL;
 
-  find_unclaimed (self, first);
+  say_if_unclaimed (self, first);
   await_ids (self, (guint64 *) (gpointer) options->ids->data, options->ids->len);
   if (self->status != HW_CLI_EXIT_OK || !options->is_strict)
     return self->status;
@@ -688,7 +688,7 @@ await_given (Wait *self, GVariant *first, const Options *options)
   if (failed == NULL)
     return hw_cli_fail (error);
   hw_cli_groups_say_failed (self->bus, g_variant_n_children (failed));
-  self->has_reservation = g_variant_n_children (failed) > 0;
+  self->has_caveat = g_variant_n_children (failed) > 0;
   return HW_CLI_EXIT_OK;
 }
 
@@ -774,7 +774,7 @@ run (HwCli *cli, gpointer user_data)
     status = await_groups (&self, first);
   else
     status = await_given (&self, first, options);
-  if (status != HW_CLI_EXIT_OK || !self.has_reservation)
+  if (status != HW_CLI_EXIT_OK || !self.has_caveat)
     return status;
   if (options->is_strict)
     return HW_CLI_EXIT_FAILED;
