@@ -334,7 +334,7 @@ terminate_session (HwCliChild *self)
 }
 
 static gboolean
-awaits_output (HwCliChild *self)
+read_lingering_output (HwCliChild *self)
 {
   return self->kill_us == 0 && g_get_monotonic_time () < self->linger_us &&
          (read_pipe (self, self->output_pipe, take_output) ||
@@ -362,7 +362,7 @@ poll_session (gpointer user_data)
       poll_after (self, SESSION_POLL_MS);
       return;
     }
-  if (awaits_output (self))
+  if (read_lingering_output (self))
     {
       poll_after (self, LINGER_POLL_MS);
       return;
