@@ -5,8 +5,8 @@
 
 #include <string.h>
 
-/* These bound the rows that a start has to read, and the work of the transaction that catches up.
- */
+/* At either limit, the next transaction writes the deferred records. That bounds its work, and the
+ * number of rows that headwayd has to read at startup to reconstruct them. */
 #define DEFERRED_ROWS_MAX    256
 #define DEFERRED_RECORDS_MAX 2048
 
@@ -38,8 +38,12 @@ get_appending_part (const HwTransaction *transaction)
            : NULL;
 }
 
-/* Each line is the id of a key's record and, unless that is deleted, a blank and its text.
- * Retention counts only the events of a row, so the keys may not be larger than those. */
+/* Encodes the changed idempotency keys in @records into the only row of @part. Each line has the id
+ * of a key's record and, unless the record is deleted, a space and its text.
+ *
+ * Returns FALSE if @records has other changes too, or if the keys would be larger than the events
+ * of the row. Retention counts only the events, so larger keys would take too much uncounted
+ * space. */
 static gboolean
 put_keys_into_row (HwRecords *records, HwPart *part)
 {
@@ -111,7 +115,9 @@ take_keys_from_row (const HwRow *row, HwRecords *changes)
     }
 }
 
-/* Collects the @changes that the rows after @head stand for. @serial: (inout): counts the rows. */
+/* Reads the rows that appends have written after the stored @head, and adds the changes of records
+ * that they imply to @changes. @serial: (inout): grows by one for each row, because each row was
+ * one transaction. */
 static gboolean
 catch_up (HwSqlite *sqlite, HwHead head, HwRecords *changes, guint64 *serial, GError **error)
 {
@@ -133,8 +139,9 @@ catch_up (HwSqlite *sqlite, HwHead head, HwRecords *changes, guint64 *serial, GE
     }
 }
 
-/* A missing or damaged row leaves the serial number too low, which starts new epochs. So its ids
- * are not reused. */
+/* If an appended row is missing or damaged, the reconstructed serial number is too low. The store
+ * then starts new epochs, as for any database that is out of date, so the ids of that row are not
+ * reused. */
 HwRecords *
 hw_load_records (HwSqlite *sqlite, HwAppends *appends, GError **error)
 {

@@ -8,24 +8,28 @@ G_BEGIN_DECLS
 /**
  * HwAppends:
  *
- * An append is a transaction that adds one row and changes no records but the idempotency keys of
- * that log. It writes only its row, which halves the pages to sync. The row carries the changes of
- * the keys, and head and serial number follow from it.
+ * Makes small commits cheaper by deferring their records.
+ *
+ * An append is a transaction that adds one row to one log, and changes no records except the
+ * idempotency keys of that log. It writes only its row, which halves the number of pages to sync.
+ * Nothing is lost by that: the row carries the changes of the keys, and the head of the log and the
+ * serial number of the database can be derived from it at the next start.
  *
  * The next transaction of another kind writes the deferred records. Only such a transaction deletes
- * rows, so no row goes before its records are stored.
+ * rows, so no row is deleted before the records that derive from it are stored.
  */
 typedef struct
 {
-  HwRecords *deferred; /* owned: changes that the tables of records lack */
+  HwRecords *deferred; /* owned: changes of records that are not in the database yet */
+  /* The number of appends since the records were last written. */
   guint n_rows;
 } HwAppends;
 
 void hw_appends_init (HwAppends *self);
 void hw_appends_clear (HwAppends *self);
 
-/* Makes @transaction an append if @may_append and it can be one. Otherwise adds the deferred
- * records and @serial to it. */
+/* Marks @transaction as an append if @may_append is set and the transaction qualifies. Otherwise
+ * adds all deferred records to the transaction, together with its serial number @serial. */
 void hw_appends_prepare (HwAppends *self,
                          HwTransaction *transaction,
                          guint64 serial,
@@ -33,8 +37,9 @@ void hw_appends_prepare (HwAppends *self,
 /* @transaction is on the disk. */
 void hw_appends_confirm (HwAppends *self, const HwTransaction *transaction);
 
-/* Returns: (transfer full) (nullable): the records of @sqlite, as if no transaction had deferred
- * any. @appends: (nullable): receives those that were deferred. */
+/* Reads the records of @sqlite, and reconstructs the deferred ones from the rows that appends have
+ * written. @appends: (nullable): receives the reconstructed changes, so that a later transaction
+ * writes them. Returns: (transfer full) (nullable): all records, as if none had been deferred. */
 HwRecords *hw_load_records (HwSqlite *sqlite, HwAppends *appends, GError **error);
 
 G_END_DECLS

@@ -1,17 +1,21 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* Retention first advances the first id of a log, which hides the earlier events at once. The
- * store deletes and overwrites the rows later, a few per transaction, so that publishers do not
- * wait for it. */
+/* Erases deleted events from the database files, and makes backups.
+ *
+ * Retention first advances the first id of a log, which hides the earlier events at once. The store
+ * deletes and overwrites their rows later, a few per transaction, so that publishers do not wait
+ * for it. That is called sweeping. A cleanup pass then compacts the database and empties the
+ * write-ahead log, which still has copies of the rows. */
 #include "config.h"
 
 #include "store/store-private.h"
 
 #include "base/error.h"
 
-/* A pass empties the write-ahead log, which slows down the commits that refill it. So a bus that
- * deletes all the time gets a pass only this often. */
+/* A pass empties the write-ahead log, which slows down the commits that refill it. So passes are at
+ * least this far apart, even if a bus deletes events all the time. */
 #define PASS_INTERVAL_US (20 * G_TIME_SPAN_SECOND)
-/* A failed conversion may have copied most of the database, so it is not repeated as soon. */
+/* A failed conversion of an old file (see HwRewrite) may already have copied most of the database,
+ * so it is retried after a longer delay. */
 #define CONVERSION_RETRY_US G_TIME_SPAN_MINUTE
 
 /* --- Backups --------------------------------------------------------------------------------- */
@@ -120,7 +124,8 @@ on_compacted (const GError *error, gpointer data)
   if (error == NULL && store->engine != NULL)
     hw_metrics_set (store->engine->metrics, HW_METRIC_STORE_BYTES,
                     (gint64) self->result.file_bytes);
-  /* The free pages of a converted file hold only zeros, so a copy can include them. */
+  /* A backup can go on after a failed pass if the file is converted (see HwRewrite), because the
+   * free pages of such a file hold only zeros and reveal no deleted events. */
   if (self->backup_step != HW_BACKUP_COMPACTING)
     hw_cleanup_run (store);
   else if (error == NULL || self->result.is_converted)
@@ -147,7 +152,8 @@ advance_backup (HwStateStore *store)
 {
   HwCleanup *self = &store->cleanup;
 
-  /* The copy is the last chance to save a file that has lost its name. */
+  /* If the database file was deleted or replaced, copy it without waiting for the sweep. The backup
+   * is the last chance to save the data, which only our open descriptor still reaches. */
   if (self->is_file_gone)
     begin_copy (store);
   else if (!hw_durable_is_sweeping (&store->durable, TRUE))
@@ -168,7 +174,7 @@ hw_cleanup_run (HwStateStore *store)
     return;
   if (self->backup_step == HW_BACKUP_SWEEPING)
     advance_backup (store);
-  /* The first pass does what the last run has left undone. */
+  /* The first pass runs even if nothing was deleted, to finish the work of the previous run. */
   else if (store->trouble == NULL && store->loaded == NULL &&
            (!self->has_started || (self->is_due && g_get_monotonic_time () >= self->next_us)))
     begin_pass (store);
@@ -182,12 +188,14 @@ hw_cleanup_note_commit (HwStateStore *store, const GError *error)
 
   self->is_file_gone = g_error_matches (error, G_IO_ERROR, G_IO_ERROR_NOT_FOUND);
   self->is_due |= error == NULL && transaction->has_deleted;
-  /* Whoever closes a bus expects its events to go now. */
+  /* Whoever closes a bus expects its events to be erased promptly, so the next pass need not wait
+   * for the usual interval, unless passes are failing. */
   for (guint i = 0; i < transaction->parts->len && error == NULL; i++)
     if (((const HwPart *) g_ptr_array_index (transaction->parts, i))->is_deleted &&
         !self->has_warned)
       self->next_us = 0;
-  /* Other passes begin on the tick, so that several deletions share one. */
+  /* Only a backup and the first pass proceed right after a commit. All other passes begin on the
+   * periodic tick, so that several deletions share one pass. */
   if (self->backup_step != HW_BACKUP_NONE || !self->has_started)
     hw_cleanup_run (store);
 }

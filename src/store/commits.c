@@ -1,4 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Runs the transactions of the store, one at a time. This file decides when the next transaction
+ * begins, retries after a failure, and answers the publishers and other callers that waited for the
+ * commit. It also advances the moves of buses between kinds of storage. */
 #include "config.h"
 
 #include "store/store-private.h"
@@ -10,10 +13,13 @@
 #include <sys/timerfd.h>
 #include <unistd.h>
 
-/* After a quicker commit, a timer would cost more than waiting for publishers saves. */
+/* After a commit that took less than this, the next one does not wait for more publishers, because
+ * the timer would cost more than the larger transaction saves. */
 #define GATHER_MIN_US 100
 
-/* A log waits for its ids, or a caller for a transaction. */
+/* A request that is answered when a transaction ends. Either `log` waits to be granted the ids up
+ * to `up_to`, or a caller waits for `done`. `is_under_way` is set once a transaction has begun that
+ * includes the changes made before the request. */
 typedef struct
 {
   HwLog *log; /* owned, nullable */
@@ -56,7 +62,8 @@ hw_commits_cancel_reservation (HwStateStore *self, HwLog *log)
   g_clear_pointer (&waiter->log, hw_log_unref);
 }
 
-/* A bus in memory waits for the next transaction, and continues even if that fails. */
+/* A bus in memory may get its ids even if the transaction fails; see `may_use_ids` in
+ * HwTransaction. */
 void
 hw_commits_reserve (HwStateStore *self, HwLog *log, guint64 up_to)
 {
@@ -120,7 +127,9 @@ has_late_reads (HwStateStore *self, HwLog *log)
   return log->options.storage != HW_STORAGE_DURABLE && hw_reads_has (&self->reads, log);
 }
 
-/* Removes the claim that hw_move_fill() has left in the record of a bus that is now in memory. */
+/* A bus that moves into memory keeps the number of its stored log in its record until the switch is
+ * committed; see hw_move_fill(). This removes the number, so that the record no longer claims the
+ * events on the disk. */
 static void
 release_events (HwStateStore *self, HwLog *log)
 {
@@ -183,7 +192,7 @@ hw_commits_check_move (HwStateStore *self)
     hw_commits_abort_move (self, move->log, error);
 }
 
-/* The events of a move have been read. */
+/* Called when the reader of a move has loaded more events, which the next transaction can copy. */
 static void
 on_ready (gpointer self)
 {
@@ -255,8 +264,9 @@ answer_batch (HwStateStore *self, HwTurnsEntry *entry)
 {
   g_autoptr (GError) error = NULL;
 
-  /* The next bus of that name would repeat the ids of this batch. If it was written, it comes back
-   * with its bus unless the deletion is committed too. */
+  /* A batch whose bus was closed in the meantime is not confirmed, because the next bus of that
+   * name would reuse its ids. If the batch was written, its outcome is unknown: it reappears with
+   * its bus after a restart, unless the deletion of the bus is committed too. */
   if (!hw_durable_takes_events (&self->durable, entry->log))
     error = entry->is_refused
               ? hw_error_new_closed (entry->log->name)
@@ -269,7 +279,8 @@ answer_batch (HwStateStore *self, HwTurnsEntry *entry)
   hw_turns_answer (&self->durable.turns, entry, error);
 }
 
-/* The records of the last run lie below the restored buses, where glibc would keep their pages. */
+/* Frees the records that were loaded at startup. They lie below the restored buses on the heap, so
+ * glibc returns their pages to the kernel only if malloc_trim() asks it to. */
 static void
 free_loaded (HwStateStore *self)
 {
@@ -316,8 +327,9 @@ on_gathered (gpointer data)
   hw_commits_begin (self);
 }
 
-/* Returns: TRUE if the next transaction waits for further batches. The main loop rounds a time up
- * to milliseconds, which is several commits on a fast disk, so a timer ends the wait sooner. */
+/* Delays the next transaction while more batches are expected, so that they share one commit. The
+ * main loop rounds timeouts up to milliseconds, in which a fast disk makes several commits, so a
+ * timerfd ends the delay more precisely. Returns: TRUE if the transaction has to wait. */
 static gboolean
 gather (HwStateStore *self)
 {
@@ -360,7 +372,8 @@ hw_commits_begin (HwStateStore *self)
   hw_disk_commit (self->disk, self->transaction, on_committed, self);
 }
 
-/* A bus stays awake for as long as it has expired events on the disk. */
+/* Resting buses can be skipped, because a bus does not rest while it has expired events on the
+ * disk. */
 void
 hw_commits_review (HwStateStore *self)
 {

@@ -7,45 +7,51 @@
 
 #define RECORD_COLUMNS " (name TEXT PRIMARY KEY, text TEXT, checksum INTEGER)"
 
-/* The step to each format from the one before it. A new file takes all of them. A released step
- * never changes; add one, and a fixture in tests/daemon/state. */
+/* The SQL that leads to each format from the one before it. A new file runs all steps. Never change
+ * a step that has been released; add a new step instead, and a fixture in tests/daemon/state. */
 static const char *const steps[HW_SQLITE_FORMAT + 1] = {
   /* Format 1 had other tables and checksums, and hw_repair() converts it. */
   [1] = "",
-  /* `commits` has the members of HwRow. Each record is in two tables, because the loss of one
-   * record can cost a whole bus. */
+  /* The columns of `commits` are the members of HwRow. Each record is stored in both `records` and
+   * `spares`, because the loss of one record can cost a whole bus. */
   [2] = "CREATE TABLE records" RECORD_COLUMNS " WITHOUT ROWID;"
         "CREATE TABLE spares" RECORD_COLUMNS " WITHOUT ROWID;"
         "CREATE TABLE commits (bus INTEGER, last INTEGER, count INTEGER, time INTEGER,"
         " total INTEGER, checksum INTEGER, envelopes BLOB, facts BLOB);"
         "CREATE UNIQUE INDEX commits_by_id ON commits (bus, last);",
-  /* The tables stay. A head record may lag behind its rows, and rows before a head may hold
-   * unfinished jobs, so a version that knows only format 2 would reuse ids and delete jobs. The
-   * application id, "Hdwy", lets file(1) and other tools recognize the database. */
+  /* The tables do not change, but their meaning does. A head record may lag behind its rows, and
+   * rows before a head may hold unfinished jobs, so a version that knows only format 2 would reuse
+   * ids and delete jobs. The application id, "Hdwy", lets file(1) and other tools recognize the
+   * database. */
   [3] = "PRAGMA application_id = 0x48647779;",
   /* The records of groups, jobs, scheduled events and tokens have new forms, and the old ones stay
    * readable. A table without rowid takes a whole page for each record of more than 1000 bytes, so
    * those have tables of their own. */
   [4] = "CREATE TABLE IF NOT EXISTS long_records" RECORD_COLUMNS ";"
         "CREATE TABLE IF NOT EXISTS long_spares" RECORD_COLUMNS ";",
-  /* `segments` has the members of HwSegment. Events that no segment covers are scanned. */
+  /* `segments` is the index of topics, and its columns are the members of HwSegment. Readers scan
+   * the events that no segment covers, so existing rows need no index. */
   [5] =
     "CREATE TABLE IF NOT EXISTS segments (bus INTEGER, last INTEGER, part INTEGER, first INTEGER,"
     " checksum INTEGER, postings BLOB);"
     "CREATE UNIQUE INDEX IF NOT EXISTS segments_by_id ON segments (bus, last, part);",
   [6] = "",
-  /* The tables stay. An older version would take the record of a calendar event for damaged. */
+  /* The tables do not change. The number keeps out older versions, which would take the record of a
+   * calendar event for damaged. */
   [7] = "",
-  /* The tables stay. Idempotency keys may follow the facts of a row, see appends.h. */
+  /* The tables do not change. The column `facts` of a row may now end with idempotency keys; see
+   * appends.h. */
   [8] = "",
-  /* The tables stay. An older version would erase expire-seconds from the record of a bus. */
+  /* The tables do not change. The number keeps out older versions, which would erase expire-seconds
+   * from the record of a bus. */
   [9] = "",
 };
 
 gboolean
 hw_format_check (gint64 format, GError **error)
 {
-  /* A known format with one flipped bit in the bytes that no format uses. */
+  /* A number is taken for damage, and not for a newer format, if it is a known format with one
+   * flipped bit in the upper bytes, which no format uses. */
   gboolean is_flipped = __builtin_popcount ((guint32) format & ~FORMAT_MAX) == 1 &&
                         (format & FORMAT_MAX) >= 2 && (format & FORMAT_MAX) <= HW_SQLITE_FORMAT;
 

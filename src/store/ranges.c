@@ -3,7 +3,7 @@
 
 #include "store/ranges.h"
 
-/* Ranges that could be merged are equal. */
+/* Ranges that overlap or touch compare as equal, so a lookup finds a range to merge with. */
 static int
 compare_ranges (gconstpointer a, gconstpointer b, gpointer user_data)
 {

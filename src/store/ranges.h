@@ -12,8 +12,8 @@ HwRanges *hw_ranges_new (void);
 void hw_ranges_add (HwRanges *self, HwIdRange range);
 /* Returns: the lowest id; G_MAXUINT64 if there is none. */
 guint64 hw_ranges_get_first (HwRanges *self);
-/* Moves up to @n of the first ranges to @taken, of HwIdRange, as far as they are below @before_id.
- */
+/* Removes up to @n of the lowest ranges and appends them to @taken, an array of HwIdRange. Only ids
+ * below @before_id are taken, so the last range may be split. */
 void hw_ranges_take (HwRanges *self, guint64 before_id, guint n, GArray *taken);
 
 G_END_DECLS

@@ -1,4 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Passes the reads of stored events to the store thread, one at a time. It pauses between reads so
+ * that publishers are not starved, and retries the reads that have failed. */
 #include "config.h"
 
 #include "store/store-private.h"
@@ -58,7 +60,8 @@ pause_reads (HwStateStore *self)
   self->pause_timer_id = g_timeout_add (PAUSE_MS, on_pause_over, self);
 }
 
-/* An error does not mean that the events are lost, so the reader waits until the disk works. */
+/* Puts the failed read aside for a retry. An I/O error does not mean that the events are lost, so
+ * the reader waits until the disk works again. */
 static void
 postpone (HwStateStore *self, const GError *error)
 {

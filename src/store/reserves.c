@@ -29,8 +29,9 @@ hw_saved_reserve_clear (HwSavedReserve *self)
   self->start_id = 0;
 }
 
-/* The table of losses holds only together with all saved events, so its record begins with their
- * extent. Returns: (transfer full). */
+/* Returns: (transfer full): the first line of the record of losses, with the start of the history
+ * and the number of reserved events. The table of losses is correct only together with all of those
+ * events, and this line lets the loader check that none is missing. */
 static char *
 describe_extent (const HwLog *log, guint n_reserved)
 {
@@ -39,7 +40,8 @@ describe_extent (const HwLog *log, guint n_reserved)
 
 /* --- Saving ---------------------------------------------------------------------------------- */
 
-/* A reserve gets events only when the start of the history moves. */
+/* A reserve gains events only when the start of the history moves. While the start is the same, the
+ * reserve can only shrink, so comparing the number of events is enough. */
 gboolean
 hw_saved_reserve_is_current (const HwSavedReserve *self, const HwLog *log)
 {
@@ -112,7 +114,8 @@ hw_saved_reserve_update (HwSavedReserve *self, const HwLogRecords *to, const HwL
 
 /* --- Loading --------------------------------------------------------------------------------- */
 
-/* Returns: (transfer full): those saved events that are intact. */
+/* Notes the ids of all saved events in @self. Returns: (transfer full): the events that are
+ * intact. */
 static GPtrArray *
 load_events (HwSavedReserve *self, const HwLogRecords *from, const HwLog *log)
 {
@@ -152,7 +155,8 @@ hw_saved_reserve_load (HwSavedReserve *self, const HwLogRecords *from, HwLog *lo
 
 /* --- Trimming -------------------------------------------------------------------------------- */
 
-/* @next_id: (inout): the first id that is not accounted for. */
+/* Offers each event of @row to the reserve, and marks the ids that it skips as lost. @next_id:
+ * (inout): the first id that has been neither reserved nor entered as lost. */
 static void
 offer_row (HwLog *log, const HwRow *row, guint64 *next_id)
 {
@@ -174,7 +178,8 @@ offer_row (HwLog *log, const HwRow *row, guint64 *next_id)
     }
 }
 
-/* The topics of ids that are damaged, or that a restore has skipped, are unknown. */
+/* If an id has no usable event, because its row is damaged or a restore has skipped it, its topic
+ * is unknown. It then counts as a possible loss on every topic. */
 void
 hw_reserves_offer_rows (HwLog *log, const GArray *rows, guint64 first_id)
 {

@@ -8,9 +8,12 @@ G_BEGIN_DECLS
 /**
  * HwSavedReserve:
  *
- * What the records of a log have of its reserve and its table of losses. They name the start of the
- * history that they belong to, and count for no other. Older versions skip them, and leave them
- * behind in that way as soon as they delete an event. All zero: there are no records.
+ * Saves the reserve of a log and its table of losses as records, and remembers what is saved so
+ * that only changes are written. All members are zero if there are no such records.
+ *
+ * The records include the id at which the history started when they were written, and are valid
+ * only for that start. Older versions of headwayd ignore the records. As soon as such a version
+ * deletes an event, the start moves, and so the records are recognized as stale.
  */
 typedef struct
 {
@@ -20,16 +23,18 @@ typedef struct
 
 void hw_saved_reserve_clear (HwSavedReserve *self);
 
-/* In these two, @log is NULL if no records are wanted. */
+/* Whether the saved records match the present reserve of @log. Here and in the next function, @log
+ * is NULL if there should be no records. */
 gboolean hw_saved_reserve_is_current (const HwSavedReserve *self, const HwLog *log);
-/* Puts the changes that make @self current into @to. */
+/* Adds the changes of records to @to that make the saved state match @log. */
 void hw_saved_reserve_update (HwSavedReserve *self, const HwLogRecords *to, const HwLog *log);
 
-/* Gives @log its reserve back. FALSE: the records are damaged or stale, so all events before the
- * history count as lost, and @self is not current. */
+/* Restores the reserve and the table of losses of @log. Returns FALSE if the records are damaged or
+ * stale. All events before the history then count as lost, and @self is left out of date, so that
+ * the next update replaces the records. */
 gboolean hw_saved_reserve_load (HwSavedReserve *self, const HwLogRecords *from, HwLog *log);
 
-/* Trims @log to @first_id, and offers its reserve the events that have left, which @rows has. */
+/* Trims @log to @first_id, and offers the trimmed events to its reserve. @rows has those events. */
 void hw_reserves_offer_rows (HwLog *log, const GArray *rows, guint64 first_id);
 
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (HwSavedReserve, hw_saved_reserve_clear)

@@ -1,4 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Opens the store at startup, and recreates the buses of the previous run from its records. If the
+ * records may lack ids that were already used, the affected buses get new epochs and higher ids. */
 #include "config.h"
 
 #include "store/store-private.h"
@@ -8,8 +10,9 @@
 
 #include <string.h>
 
-/* This many buses in memory get their ids at the start. Others wait for one commit at their first
- * publish, which spares the start and the stop a record for each finished session. */
+/* Up to this many buses in memory reserve their ids at startup. The others wait for one commit at
+ * their first publish. Otherwise each start and stop would write a record for every idle bus, such
+ * as those of finished sessions. */
 #define RESERVING_MAX 1024
 
 #define IDENTITY_RECORD "identity"
@@ -97,7 +100,8 @@ restore_log (HwEngine *engine, const char *name, const HwBusRecord *record, gboo
   return bus->log;
 }
 
-/* @is_unchanged: its stored record still describes @log. */
+/* Registers the restored @log with HwMarks. @is_unchanged: the stored record of the bus is still
+ * accurate, and need not be written again. */
 static void
 restore_mark (HwStateStore *self, const HwLog *log, guint64 number, gboolean is_unchanged)
 {
@@ -107,7 +111,8 @@ restore_mark (HwStateStore *self, const HwLog *log, guint64 number, gboolean is_
     hw_marks_put (&self->marks, log, number, log->last_id);
 }
 
-/* Gives the bus of @log the records that it has attached to itself, and those in @records. */
+/* Passes the bus of @log its attached records, and resumes it. These are the records that are
+ * stored under its name (HW_RECORD_OF_BUS) and those of its log in @records (HW_RECORD_OF_LOG). */
 static void
 resume_bus (HwStateStore *self, HwLog *log, const HwLogRecords *records)
 {
@@ -130,7 +135,8 @@ restore_durable (HwStateStore *self,
                  HwBusRecord *record)
 {
   HwHead head = hw_head_load (self->loaded, record->number);
-  /* A move into memory that was not completed is undone. The bus may have used ids there. */
+  /* If the record says that the storage is memory, a move into memory was interrupted, and is
+   * undone here. The bus may already have used ids in memory, so `lacks_marks` applies to it. */
   gboolean lacks_ids =
     record->options.storage == HW_STORAGE_MEMORY ? self->lacks_marks : self->lacks_heads;
   gboolean is_unchanged =
@@ -162,7 +168,8 @@ restore_shared (HwStateStore *self, HwEngine *engine, const char *name, const Hw
   hw_marks_put (&self->marks, log, 0, log->last_id);
 }
 
-/* @stored: the record of the bus in the last run. */
+/* Restores a bus in memory, with its events if the last stop has saved them in @rings. @stored: the
+ * record of the bus from the previous run. */
 static gboolean
 restore_in_memory (HwStateStore *self,
                    HwEngine *engine,
@@ -252,7 +259,8 @@ restore_bus (
   return TRUE;
 }
 
-/* Records whose bus was lost to damage must not reach a later bus of that name. */
+/* Lists the attached records of all buses in `attached`. Records whose bus was lost to damage are
+ * deleted instead, so that a later bus of that name does not inherit them. */
 static void
 index_attached_records (HwStateStore *self)
 {
@@ -281,7 +289,10 @@ on_bus_awaited (HwEngine *engine, HwBus *bus, HwStateStore *self)
   g_autofree char *epoch = hw_lineage_new_epoch (&engine->lineage, closed_epoch);
   gboolean is_new_name = !hw_marks_remembers (&self->marks, bus->log->name);
 
-  /* Nothing else tells a reader that has only waited from one that has the old values. */
+  /* An earlier bus of this name has had events, but its epoch is unknown. A reader that reconnects
+   * may then have the values of that bus, or may only have been waiting, and only its epoch can
+   * tell which. So all readers that wait here get the same short epoch. With a random one, a
+   * waiting reader of values would get a gap at every reconnect. */
   if (!is_new_name && closed_epoch == NULL && bus->log->last_id > 0)
     hw_lineage_pin_epoch (epoch, bus->log->name, bus->log->last_id);
   hw_log_await (bus->log, &engine->lineage, epoch, is_new_name);
@@ -316,7 +327,8 @@ hw_state_store_start (HwStateStore *self,
   if (!hw_unused_restore (self->folder, engine, !self->lacks_heads, error) ||
       !hw_rings_delete (rings, error))
     return FALSE;
-  /* Any log that no bus has claimed may belong to one of these. */
+  /* A stored log that no bus has claimed may belong to a bus whose record is unreadable, so it must
+   * not be deleted. */
   if (g_tree_nnodes (self->unreadable) > 0)
     hw_durable_keep_unclaimed (&self->durable);
   /* Transactions begin only now, because they delete the logs that no bus has claimed. */

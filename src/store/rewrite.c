@@ -14,13 +14,13 @@
 struct _HwRewrite
 {
   char *path;      /* owned */
-  HwSqlite *to;    /* owned, nullable: done. A transaction is open between the steps */
+  HwSqlite *to;    /* owned; NULL when done. Has a transaction open between steps */
   GArray *heads;   /* owned, of HwHead: the logs left to copy, as they were at the start */
-  guint64 after;   /* the last copied id of the last of them */
+  guint64 after;   /* the last id that was copied from the last log in `heads` */
   GError *failure; /* owned, nullable */
 };
 
-/* Filling the disk with the copy would stop the publishers. */
+/* Fails unless the copy fits on the disk, because a full disk would stop the publishers. */
 static gboolean
 check_space (HwSqlite *from, const char *path, GError **error)
 {
@@ -81,7 +81,8 @@ hw_rewrite_repeat (HwRewrite *self, const HwTransaction *transaction)
     {
       const HwPart *part = g_ptr_array_index (transaction->parts, i);
 
-      /* Held events are rare in a file of that age, so the copy simply starts again. */
+      /* Changes of held events are not applied to the copy. They are rare in a file that is old
+       * enough to need conversion, so the conversion fails and starts again later. */
       if (part->held_rows->len + part->released->len > 0)
         g_set_error_literal (&self->failure, G_IO_ERROR, G_IO_ERROR_BUSY,
                              "old jobs were finished while the database was being converted");

@@ -5,18 +5,19 @@
 
 #include <string.h>
 
-/* The weight of all entries, and its largest fraction of memory-max-bytes. */
+/* The entries together weigh at most WEIGHT_MAX, and at most memory-max-bytes / MEMORY_DIVISOR. */
 #define WEIGHT_MAX     ((gsize) 16 * 1024 * 1024)
 #define MEMORY_DIVISOR 32
 
-/* An entry with the headers of its strings and its array, roughly. */
+/* The approximate overhead of an entry, including the headers of its strings and its array. */
 #define ENTRY_BYTES 384
 
 typedef struct
 {
   HwRow row; /* owns `lines` and `facts`, and has no keys */
   guint32 checksum;
-  /* Equal rows of two buses stay apart, because the cached frame of an event has its epoch. */
+  /* The epoch is part of the key, so that two buses with equal rows do not share events. An event
+   * caches its frame, and the frame contains the epoch. */
   char epoch[HW_EPOCH_MAX + 1];
   GPtrArray *events; /* owned, of HwEvent (owned) */
   gsize weight;
@@ -29,7 +30,7 @@ entry_hash (gconstpointer entry)
   return ((const Entry *) entry)->checksum;
 }
 
-/* g_string_equal() compares one byte at a time. */
+/* This is faster than g_string_equal(), which compares one byte at a time. */
 static gboolean
 is_same (const GString *a, const GString *b)
 {
@@ -65,7 +66,7 @@ hw_row_cache_clear (HwRowCache *self)
   *self = (HwRowCache){ 0 };
 }
 
-/* The row of @key has the @events from the index @first on. */
+/* Caches a copy of the row in @key. Its events are those in @events from the index @first on. */
 static void
 add (HwRowCache *self, const Entry *key, const GPtrArray *events, guint first)
 {
@@ -103,7 +104,8 @@ reuse (HwRowCache *self, const Entry *key, GPtrArray *events)
   return TRUE;
 }
 
-/* @budget: (nullable). */
+/* Drops the least recently used entries until the cache is within its limit. @budget:
+ * (nullable). */
 static void
 evict (HwRowCache *self, const HwBudget *budget)
 {

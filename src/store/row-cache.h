@@ -8,8 +8,9 @@ G_BEGIN_DECLS
 /**
  * HwRowCache:
  *
- * The events of recently parsed rows, for the other readers that need them. A row is found by its
- * content, so retention, a repair or a failover cannot make an entry wrong. Starts as all zeros.
+ * Caches the events of recently parsed rows, so that several readers of the same rows parse them
+ * only once. A row is looked up by its content, so retention, a repair or a failover cannot make an
+ * entry wrong. A struct of zeros is an empty cache.
  */
 typedef struct
 {
@@ -18,10 +19,11 @@ typedef struct
   gsize weight;
 } HwRowCache;
 
-/* The cache stays usable. */
+/* Frees all entries. The cache can still be used afterwards. */
 void hw_row_cache_clear (HwRowCache *self);
 
-/* As hw_rows_load(), for @rows of @log. @keeps: whether to add the rows that the cache lacks. */
+/* Like hw_rows_load() for the @rows of @log, but reuses the events of cached rows. @keeps: whether
+ * to add the other rows to the cache. */
 GPtrArray *hw_row_cache_load (HwRowCache *self,
                               const HwLog *log,
                               const GArray *rows,

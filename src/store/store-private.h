@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* The state of HwStateStore, and the functions that its source files share. */
 #pragma once
 
 #include "base/poller.h"
@@ -13,7 +14,8 @@
 
 G_BEGIN_DECLS
 
-/* A failed commit or read is tried again after RETRY_MS. Publishers wait for WAIT_US. */
+/* A failed commit or read is retried after HW_STORE_RETRY_MS. If the failures continue, publishers
+ * and readers get an error once they have waited for HW_STORE_WAIT_US. */
 #define HW_STORE_RETRY_MS 500
 #define HW_STORE_WAIT_US  (5 * G_TIME_SPAN_SECOND)
 
@@ -31,7 +33,7 @@ typedef struct
 {
   gboolean is_running;   /* a step is under way in the store thread */
   gboolean is_due;       /* something was deleted since the last pass began */
-  gboolean has_started;  /* the first pass of this run */
+  gboolean has_started;  /* the first pass of this run has begun */
   gboolean is_file_gone; /* somebody has deleted or replaced the database */
   gboolean has_warned;
   gint64 next_us; /* no pass begins earlier, except for a backup */
@@ -61,12 +63,12 @@ struct _HwStateStore
   HwMarks marks;
   HwDurable durable;
   HwReads reads;
-  gboolean has_read_failed; /* the journal has said so */
+  gboolean has_read_failed; /* a failed read has been logged, so further ones are not */
   guint reread_id;
   guint pause_idle_id;      /* the next read waits for this source */
   guint pause_timer_id;     /* or for this one */
   GQueue waiters;           /* Waiter (owned) */
-  GHashTable *reservations; /* owned: HwLog → the one of these that waits for its ids */
+  GHashTable *reservations; /* owned: HwLog → its Waiter for ids in `waiters` */
   GQueue moves;             /* HwMove (owned); the first one is under way */
 
   HwRecords *changes;         /* owned: for the next transaction */
@@ -76,8 +78,8 @@ struct _HwStateStore
   GError *trouble; /* owned, nullable: why the last transaction has failed */
   guint retry_id;
   HwPolled gathered; /* its turn ends the wait for further batches */
-  int timer_fd;      /* owned: of `gathered`; -1: none */
-  gint64 timer_us;   /* when it expires */
+  int timer_fd;      /* owned: the timerfd that wakes `gathered`; -1: none */
+  gint64 timer_us;   /* when `timer_fd` expires */
   guint tick_id;
 
   HwRecords *unreadable; /* owned: the names of stored buses that this version cannot open */
@@ -89,10 +91,11 @@ struct _HwStateStore
 
 /* Begins the next transaction, if there is something to write and none is under way. */
 void hw_commits_begin (HwStateStore *self);
-/* Calls @done, (nullable), after a transaction with all changes so far. @is_urgent: skips the pause
- * after a failure. */
+/* Calls @done, (nullable), at the end of a transaction that includes all changes made so far.
+ * @is_urgent: skips the retry delay after a failed transaction. */
 void hw_commits_wait (HwStateStore *self, gboolean is_urgent, HwStoreDone done, gpointer user_data);
-/* Grants @log its ids after such a transaction, instead of any that it asked for earlier. */
+/* Grants @log the ids up to @up_to after a transaction that includes all changes made so far. This
+ * replaces any earlier request of @log. */
 void hw_commits_reserve (HwStateStore *self, HwLog *log, guint64 up_to);
 void hw_commits_cancel_reservation (HwStateStore *self, HwLog *log);
 /* Lets the next transaction apply the retention of all logs. */
@@ -100,8 +103,8 @@ void hw_commits_review (HwStateStore *self);
 /* As HwStoreInterface.change(). */
 void hw_commits_change (
   HwStore *store, HwLog *log, const HwBusOptions *options, HwStoreDone done, gpointer user_data);
-/* Ends the move of @log with @error, (transfer full), unless it is too late for that.
- * @log: (nullable): NULL for the first move that can still be ended. */
+/* Ends the move of @log with @error, (transfer full), unless its new options are already being
+ * committed. @log: (nullable): NULL for the first move that can still be aborted. */
 void hw_commits_abort_move (HwStateStore *self, const HwLog *log, GError *error);
 /* Ends the present move if its events cannot be read. */
 void hw_commits_check_move (HwStateStore *self);
@@ -128,14 +131,14 @@ void hw_read_scheduler_clear (HwStateStore *self);
 
 /* --- cleanup.c: removing deleted events from the files, and backups -------------------------- */
 
-/* The present transaction has ended with @error, (nullable). */
+/* Call this when the current transaction has ended. @error: (nullable). */
 void hw_cleanup_note_commit (HwStateStore *self, const GError *error);
-/* Takes the next step, if one is due. */
+/* Begins a cleanup pass or the next step of a backup, if one is due. */
 void hw_cleanup_run (HwStateStore *self);
 /* As HwStoreInterface.back_up(). */
 gboolean hw_cleanup_back_up (
   HwStore *store, int fd, HwStoreDone done, gpointer user_data, GError **error);
-/* Fails a backup. Precondition: the store thread has ended. */
+/* Ends any unfinished backup with an error. Precondition: the store thread has ended. */
 void hw_cleanup_clear (HwStateStore *self);
 
 G_END_DECLS

@@ -3,20 +3,23 @@
 
 #include "store/topic-index.h"
 
-/* Small segments are merged into large ones, so that a search has few to look at. A large one is
- * stored in parts by the high bits of its keys, so that a search reads little of each. */
+/* Small segments are merged into large ones, so that a search has few to look at. A large segment
+ * with more than WHOLE_MAX postings is stored in parts, by the high bits of the keys, so that a
+ * search reads only the parts that can have its keys. */
 #define SMALL_PER_LARGE 16
 #define PART_SHIFT      28
 #define WHOLE_MAX       256 /* postings */
 
 G_STATIC_ASSERT (HW_SEGMENT_WHOLE == (G_MAXUINT32 >> PART_SHIFT) + 1);
 
-/* A search reads this many times the bytes that it may return. Most are only copied. */
+/* A search may read this many times the bytes that it may return. Reading is cheap, because most of
+ * those bytes are only copied. */
 #define WORK_FACTOR 8
-/* Finding a row counts as this many bytes. */
+/* Each lookup of a row or a segment counts as this many bytes of that work. */
 #define SEEK_BYTES 2048
 
-/* @row: (out) (nullable): the row that has event @id, which is the last of @rows then. */
+/* Appends the row that contains the event @id to @rows. @row: (out) (nullable): that row, or NULL
+ * if there is none. */
 static gboolean
 read_row (HwSqlite *sqlite, guint64 number, guint64 id, GArray *rows, HwRow **row, GError **error)
 {
@@ -40,14 +43,15 @@ get_span (const HwRow *row, guint64 span_bytes)
   return (row->total - row->lines->len) / span_bytes;
 }
 
-/* Whether @segment can grow back to @first_id. */
+/* Whether the postings of @segment could still address all its ids if it began at @first_id. */
 static gboolean
 has_room (const HwSegment *segment, guint64 first_id)
 {
   return segment->ids.last_id - first_id < HW_POSTINGS_IDS;
 }
 
-/* FALSE: @segment begins behind @row. */
+/* Extends @segment backwards by @row. Returns FALSE if the row cannot be part of it, for example
+ * because it is not adjacent or begins in another span. */
 static gboolean
 prepend_row (HwSegment *segment, const HwRow *row, guint64 span)
 {
@@ -67,7 +71,8 @@ add_stored_rows (
 {
   g_auto (HwSegment) previous = { head->number, .postings = hw_postings_new () };
 
-  /* This spares a log of large events the reading of any row. */
+  /* If a segment ends just before this one, no row has to be read. That is the usual case in a log
+   * of large events. */
   if (!hw_sqlite_read_segment (sqlite, segment->ids.first_id - 1, &previous, error))
     return FALSE;
   while (previous.ids.last_id == 0 && segment->ids.first_id > head->first_id)
@@ -102,7 +107,8 @@ absorb (HwSqlite *sqlite, HwSegment *segment, GError **error)
   return hw_sqlite_delete_segments (sqlite, segment->number, segment->ids, NULL, error);
 }
 
-/* An empty part is written too, so that a missing one never passes for the lack of a match. */
+/* Writes @segment in parts. Empty parts are written too, so that a search can tell a missing part
+ * from one that has no match. */
 static gboolean
 write_parts (HwSqlite *sqlite, const HwSegment *segment, GError **error)
 {
@@ -194,8 +200,8 @@ typedef struct
   gssize work; /* bytes left to read */
   gssize room; /* bytes left to return */
 
-  /* Of the segment that has `next_id`. */
-  guint64 last_id; /* 0: it is not indexed */
+  /* The last two members describe the segment that contains `next_id`. */
+  guint64 last_id; /* 0: no segment covers `next_id` */
   HwBlockSet blocks;
 } Search;
 
@@ -223,7 +229,8 @@ open_segment (Search *self, GError **error)
   return TRUE;
 }
 
-/* Takes what the row of `next_id` has of the blocks. */
+/* Adds the row that contains `next_id` to the result, reduced to the blocks of ids that may match.
+ * A missing row ends the search. */
 static gboolean
 take_row (Search *self, GError **error)
 {

@@ -49,7 +49,8 @@ hw_unused_save (HwFolder *folder, HwEngine *engine)
     g_message ("all buses will count as just used after the next start: %s", error->message);
 }
 
-/* @text: (nullable). Returns: the lines of the buses in it, or none if the checksum is wrong. */
+/* @text: (nullable): the content of the file. Returns: its lines after the checksum, or "" if the
+ * file is missing or the checksum is wrong. */
 static const char *
 find_lines (const HwFolder *folder, const char *text)
 {
@@ -59,7 +60,8 @@ find_lines (const HwFolder *folder, const char *text)
   return first_line != NULL && g_str_has_prefix (text, first_line) ? end + 1 : "";
 }
 
-/* Moves @lines on to the place of @name. Returns: its time, or 0. */
+/* Advances @lines, which are sorted by name, to where @name belongs. Returns: how long that bus has
+ * been unused, or 0 if it has no line. */
 static gint64
 find_unused_us (const char **lines, const char *name)
 {
@@ -95,7 +97,8 @@ hw_unused_restore (HwFolder *folder, HwEngine *engine, gboolean is_current, GErr
     return TRUE;
   if (g_unlink (path) < 0)
     return hw_set_io_error (error, errno, "cannot delete %s", path);
-  /* Without this sync, the first commit still outdates the file. */
+  /* A failure of this sync can be ignored. If the file reappears after a crash, its checksum is
+   * wrong as soon as a commit has changed the serial number. */
   hw_folder_flush (folder, NULL);
   return TRUE;
 }

@@ -12,10 +12,11 @@
 
 G_BEGIN_DECLS
 
-/* Precondition: the last transaction has ended. */
+/* Writes the file. Precondition: the last transaction has ended. */
 void hw_unused_save (HwFolder *folder, HwEngine *engine);
-/* Tells @engine the times of all restored buses, and deletes the file. A bus without a valid line
- * counts as just used. @is_current: FALSE if the folder may be an old copy. */
+/* Tells @engine how long each restored bus has been unused, and deletes the file. A bus without a
+ * valid line counts as just used. @is_current: FALSE if the folder may be an old copy, in which
+ * case the times in the file are ignored. */
 gboolean hw_unused_restore (HwFolder *folder,
                             HwEngine *engine,
                             gboolean is_current,

@@ -17,7 +17,8 @@
 #define TABLE_LEAF      0x0d
 #define SCRUB_BYTES_MAX ((sqlite3_int64) HW_PAGE_BYTES << 24)
 
-/* Page 2 and every so many pages after it are pointer maps, which can start with any of these. */
+/* Page 2 and every so many pages after it are pointer maps. Their first byte can look like that of
+ * a b-tree page, so they are recognized by their position. */
 #define POINTER_MAP_PERIOD (HW_PAGE_BYTES / 5 + 1)
 
 /* SQLite writes each frame of the write-ahead log in two system calls. Up to this many bytes of
@@ -59,7 +60,8 @@ hw_set_io_error (GError **error, int code, const char *format, ...)
   return FALSE;
 }
 
-/* Returns: @result. A short read is the end of the file, and no failure. */
+/* Remembers the errno if @result is a failure, and returns @result. A short read only means the end
+ * of the file, so it does not count. */
 static int
 note (HwVfs *self, int result)
 {
@@ -86,7 +88,8 @@ drop_buffer (File *self)
     g_byte_array_set_size (self->buffer, 0);
 }
 
-/* The buffer stays after a failure, because a transaction may survive a failed read. */
+/* Writes the buffered frames. They stay in the buffer if that fails, because the caller may be a
+ * read, and a transaction can survive a failed read. */
 static int
 write_buffer (File *self)
 {
