@@ -7,20 +7,24 @@
 #include "base/error.h"
 #include "engine/timed/timed.h"
 
-/* A request that changes nothing waits at most this long for rows that are on their way. */
+/* A request that only reads waits at most READ_US for rows that are being published. A confirmation
+ * that no job is left waits at most CONFIRM_US for the database. */
 #define READ_US    G_USEC_PER_SEC
 #define CONFIRM_US (3 * G_USEC_PER_SEC)
 
-/* A caller who has heard that jobs are left asks again at once. */
+/* A caller that is told that jobs are left asks again at once. So while rows wait for room, that
+ * answer is delayed by this much to avoid a busy loop. */
 #define REPEAT_US (250 * G_TIME_SPAN_MILLISECOND)
 
-/* A cancellation ends before its caller gives up, or when it has made no room for this long. */
+/* A cancellation fails after CANCEL_US, which is before its caller gives up. It also fails if rows
+ * wait for room in the queue and it has made no progress for STUCK_US. */
 #define CANCEL_US (15 * G_USEC_PER_SEC)
 #define STUCK_US  (2 * G_USEC_PER_SEC)
 
-/* Rows take the room that a cancellation has made within this time. */
+/* Waiting rows are expected to move into the room that a cancellation has made within this time. */
 #define REFILL_US (500 * G_TIME_SPAN_MILLISECOND)
 
+/* The maximum number of jobs that one step of a cancellation passes to the engine. */
 #define STEP_IDS 4096
 
 static HwBus *
@@ -47,7 +51,8 @@ await_pass (HwBarrier *self, gboolean (*resume) (HwBarrier *self))
   g_queue_push_tail_link (self->list, &self->link);
 }
 
-/* Returns: (nullable): the last pass, if it counts. */
+/* Returns: (nullable): the last completed pass, or NULL if the awaited one has not ended yet.
+ * Unless `last_row` is known, this also sets it to the newest row of that pass. */
 static const HwInboxPass *
 get_pass (HwBarrier *self)
 {
@@ -136,7 +141,7 @@ hw_barrier_cancel (HwBarrier *self)
 
 typedef struct
 {
-  const char *group; /* borrowed, nullable: all that the caller may work in */
+  const char *group; /* borrowed, nullable: NULL for all that the caller may work in */
   guint64 n_unfinished;
   guint64 n_jobs; /* changes with each new job; 0 for a caller who only tracks its own */
 } Tally;
@@ -172,7 +177,8 @@ count_jobs (HwBarrier *self)
   return tally;
 }
 
-/* A row with a time waits in the schedule. */
+/* Whether a row from before the request still waits for room. A row with a time may have moved to
+ * the schedule, and waits there as an event that is due. */
 static gboolean
 has_blocked_rows (HwBarrier *self)
 {
@@ -181,7 +187,9 @@ has_blocked_rows (HwBarrier *self)
            NULL;
 }
 
-/* The last job may have committed a row, or published through another machine, before it ended. */
+/* Before it ended, the last job may have created another one, by committing a row to the inbox or
+ * by publishing through another machine. So the bus is empty only if it still has no jobs after a
+ * pass over the inbox, and after this machine has caught up with the log. */
 static gboolean
 resume_confirmation (HwBarrier *self)
 {
@@ -217,8 +225,8 @@ hw_barrier_confirm (HwBarrier *self, void (*confirmed) (gboolean is_empty, gpoin
 
 /* --- Cancelling ------------------------------------------------------------------------------ */
 
-/* Whether the request selects every row. Only then is it sure to concern those that wait for room,
- * and to make room for them. */
+/* Whether the request selects every row of the inbox, or every row of one SQL role. Only such a
+ * request is certain to apply to the rows that wait for room, and to make room for them. */
 static gboolean
 selects_all (const HwBarrier *self)
 {
@@ -244,7 +252,8 @@ end_cancellation (HwBarrier *self, GError *error)
     self->reply_to->func (&self->total, NULL, self->reply_to->user_data);
 }
 
-/* Returns: (transfer full): the next events that have come from older rows since the request. */
+/* Returns: (transfer full): the ids for the next step. These are events that were published after
+ * the request arrived, but from inbox rows that were committed before it. */
 static GVariant *
 collect_ids (HwBarrier *self)
 {
@@ -264,8 +273,9 @@ collect_ids (HwBarrier *self)
     g_variant_new_fixed_array (G_VARIANT_TYPE_UINT64, ids->data, ids->len, sizeof (guint64)));
 }
 
-/* Whether rows that wait for room may concern the request. Unless it selects them all, that shows
- * only when they take the room that it has made. */
+/* Whether the cancellation should wait for rows that have no room in the queue yet. If it selects
+ * only some jobs, it learns whether such a row matches only when the row is published. So it then
+ * waits for a short time after it has made room. */
 static gboolean
 awaits_room (const HwBarrier *self)
 {
@@ -281,7 +291,8 @@ awaits_room (const HwBarrier *self)
 
 static gboolean resume_cancellation (HwBarrier *self);
 
-/* Cancels the jobs that have come from the inbox, which makes room for the next rows. */
+/* Cancels the jobs that have arrived from the inbox since the last step, which makes room for
+ * further rows. If there are none, this either ends the request or waits for another pass. */
 static void
 continue_cancellation (HwBarrier *self)
 {
@@ -363,7 +374,7 @@ begin_cancellation (HwBarrier *self)
   self->step = (HwReplyTo){ on_step, self };
   if (self->kind == HW_ROWS_READY && self->request->end_id <= ingester->forgotten_id)
     end_cancellation (self, hw_leader_new_late_error ());
-  /* Rows may wait for the room that this makes. */
+  /* Scheduled events are cancelled first, because rows may be waiting for room in the schedule. */
   else if (self->kind == HW_ROWS_FUTURE)
     ask_engine (self, self->request, &self->step);
   else

@@ -5,12 +5,15 @@
 
 #include <string.h>
 
+/* A commit with fewer job records than this gets no bundle. */
 #define BUNDLE_MIN 8
 
-/* The next leader waits until these are unpacked. */
+/* The number of bundled records is limited, because the next leader has to wait until all of them
+ * are unpacked. */
 #define BUNDLED_MAX 16384
 
-/* One long job would keep the records of all the others. */
+/* A bundle is unpacked at this age. Otherwise one long job would keep the obsolete records of all
+ * the other jobs of its bundle in the database. */
 #define BUNDLE_US (10 * G_USEC_PER_SEC)
 
 /* See put_bundles() in leaders.sql. */
@@ -62,7 +65,8 @@ hw_bundler_load (HwBundler *self, const char *name)
     g_hash_table_add (self->rows, g_strconcat (GROUP_KEY, name, NULL));
 }
 
-/* @text: (nullable): the bundle no longer has the record. */
+/* Adds a change of the record @name to the next commit. @text: (nullable): NULL removes the record
+ * from the bundle. */
 static void
 add_change (Bundle *self, const char *name, const char *text)
 {
@@ -98,8 +102,8 @@ lacks_row (const HwBundler *self, const HwRecordIter *at)
          !g_hash_table_contains (self->rows, at->name);
 }
 
-/* Returns: (transfer none) (nullable): a bundle for the jobs in @changes without a row, if that
- * pays. */
+/* Creates a bundle for the jobs in @changes that have no row of their own. Returns: (transfer none)
+ * (nullable): NULL if they are too few, or too many records are bundled already. */
 static Bundle *
 add_bundle (HwBundler *self, HwRecords *changes)
 {
@@ -113,7 +117,9 @@ add_bundle (HwBundler *self, HwRecords *changes)
   return g_queue_peek_tail (&self->bundles);
 }
 
-/* A record that changes leaves its bundle. Returns: whether the table of records has the change. */
+/* Decides where the changed job record @at is stored. It leaves its old bundle, and joins @fresh,
+ * (nullable), unless it is deleted or has a row of its own. Returns: whether the change also has to
+ * be written to the table of records. */
 static gboolean
 place_job (HwBundler *self, const HwRecordIter *at, Bundle *fresh)
 {

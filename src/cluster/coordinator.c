@@ -91,7 +91,8 @@ hw_coordinator_drain (HwCoordinator *self, gboolean is_busy)
     if (((HwMember *) at->data)->leader->step == HW_LEADER_LEADING &&
         ((HwMember *) at->data)->leader->wants_commit)
       return FALSE;
-  /* The other machines take over now, however long the last subscribers here take. */
+  /* Resign now, so that other machines take over without waiting for the last subscribers of this
+   * one to leave. */
   self->has_resigned = TRUE;
   hw_coordinator_end_session (self);
   hw_machine_wake (self->machine);
@@ -157,7 +158,8 @@ hw_coordinator_take_exchange (HwCoordinator *self, const PGresult *result)
   if (self->machine->session == NULL || !hw_mailbox_take_answer (&self->mailbox, result))
     return;
   self->heartbeat.has_expired |= !g_hash_table_contains (alive, self->machine->session);
-  /* The last replies of a leader that has stopped come with the news of that. */
+  /* The answer that reports a leader as gone may also carry its last replies. Deliver those first,
+   * or their calls would be failed as lost. */
   while (self->mailbox.incoming.length > 0)
     hw_coordinator_run (self);
   for (GList *at = self->machine->members.head; at != NULL; at = at->next)

@@ -10,8 +10,9 @@ G_BEGIN_DECLS
 /**
  * HwCoordinator:
  *
- * Connects the parts that the jobs of cluster buses need on one machine: its session, its mail,
- * both ends of a request, and the leaders. The cluster embeds it, and carries their queries.
+ * Connects the parts that one machine needs for the jobs of cluster buses: the heartbeat of its
+ * session, the mailbox, the forwarder that sends requests, the responder that serves them, and the
+ * HwLeader of each bus. HwCluster embeds it, and sends the queries of these parts.
  */
 typedef struct
 {
@@ -20,32 +21,34 @@ typedef struct
   HwMailbox mailbox;
   HwResponder responder;
   HwForwarder forwarder;
-  gboolean has_resigned; /* headwayd stops, and has left its buses to other leaders */
+  gboolean has_resigned; /* headwayd is stopping, and has given up its terms */
 } HwCoordinator;
 
-/* Its data is the coordinator. */
+/* The functions of this router take the HwCoordinator as their data. */
 extern const HwRouter hw_coordinator_router;
 
 void hw_coordinator_init (HwCoordinator *self, HwMachine *machine);
 void hw_coordinator_clear (HwCoordinator *self);
 
-/* Returns: (transfer full) (nullable): the next query of @member or of its leader, which take
- * turns. */
+/* Returns: (transfer full) (nullable): the next query of @member or of its HwLeader. The two take
+ * turns, so that neither starves the other. */
 HwQuery *hw_coordinator_ask (HwCoordinator *self, HwMember *member);
-/* Passes on the answer to that query. The last two arguments are those of HwLinkClass.answered().
- */
+/* Passes on the answer to a query from hw_coordinator_ask(). @result and @refusal are those of
+ * HwLinkClass.answered(). */
 void hw_coordinator_take_answer (HwCoordinator *self,
                                  HwMember *member,
                                  HwQueryKind kind,
                                  const PGresult *result,
                                  const GError *refusal);
+/* Handles the answer to a query of the mailbox. */
 void hw_coordinator_take_exchange (HwCoordinator *self, const PGresult *result);
 
-/* Delivers some mail, and serves some requests. */
+/* Delivers received mail and serves waiting requests, as much as fits into one turn of the main
+ * loop. */
 void hw_coordinator_run (HwCoordinator *self);
 /* Call this several times a second. */
 void hw_coordinator_tick (HwCoordinator *self, const HwClusterSettings *settings);
-/* All terms and all mail end with the session. */
+/* Ends the session of this machine, and with it all terms that it holds and all pending mail. */
 void hw_coordinator_end_session (HwCoordinator *self);
 /* As hw_cluster_drain(). @is_busy: a query has no answer yet. */
 gboolean hw_coordinator_drain (HwCoordinator *self, gboolean is_busy);

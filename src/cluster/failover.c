@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-/* Once one server is usable, the others have this long to turn out newer. */
+/* Once one server is usable, the other attempts get this long to find one with a newer timeline. */
 #define GRACE_MS 500
 
 /* The attempt to connect to one server. Its thread writes the results. */
@@ -82,7 +82,8 @@ on_grace_over (gpointer task)
   return G_SOURCE_REMOVE;
 }
 
-/* All machines must choose alike, so the order of the setting decides between equals. */
+/* Keeps the session of @attempt if it is the best so far. All machines must choose the same server,
+ * so among equal timelines the first server in the setting wins. */
 static void
 take_session (Race *race, Attempt *attempt)
 {
@@ -97,7 +98,8 @@ take_session (Race *race, Attempt *attempt)
   race->best_server = attempt->server;
 }
 
-/* What is wrong with a primary matters more than that the others are standbys or down. */
+/* Keeps the most useful error. A problem with a primary matters more than the news that the other
+ * servers are standbys or down. Without a primary, the distinct messages are joined. */
 static void
 take_error (Race *race, Attempt *attempt)
 {
@@ -127,7 +129,8 @@ on_attempt_done (GObject *source, GAsyncResult *result, gpointer user_data)
     take_error (race, attempt);
   if (--race->n_running == 0)
     finish (task);
-  /* An attempt that is still running keeps the task alive. */
+  /* The timeout needs no reference, because an attempt that is still running keeps the task
+   * alive. */
   else if (race->best != NULL && race->grace_id == 0)
     race->grace_id = g_timeout_add (GRACE_MS, on_grace_over, task);
 }

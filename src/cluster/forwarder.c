@@ -11,13 +11,16 @@
 /* A call waits this long for a leader, or for a database that is away. */
 #define WAIT_US (15 * G_USEC_PER_SEC)
 
-/* A call that selects jobs waits only this long to learn which exist. Others may come meanwhile. */
+/* A call waits only this long for its mark. The mark also covers jobs that were added during the
+ * wait, which the request should not affect. */
 #define MARK_US (2 * G_USEC_PER_SEC)
 
-/* A caller may close its connection right after its request, and still expect it to be served. */
+/* A caller may close its connection right after its request, and still expect it to be served. So
+ * the call of a caller that has left is dropped only once it is this old. */
 #define LEFT_US G_USEC_PER_SEC
 
-/* Calls of this size in all need no budget, because acknowledgments are what frees a spent one. */
+/* While all calls together are smaller than this, the memory budget is not checked. Otherwise an
+ * exhausted budget would refuse the very acknowledgments that free it. */
 #define FREE_BYTES (1024 * 1024)
 
 typedef struct
@@ -29,13 +32,13 @@ typedef struct
   HwCaller caller; /* owns its standing, and has no principal */
   HwCost charged;
   gint64 since_us;
-  gboolean has_left; /* its caller */
+  gboolean has_left; /* the caller has disconnected or cancelled */
   gboolean needs_mark;
-  GQueue followers; /* Call (owned): must not overtake it while it waits for that */
-  guint64 n_looks;  /* of the mailbox when it was sent; these may not have seen the leader yet */
+  GQueue followers; /* Call (owned): must not overtake this one while it waits for its mark */
+  guint64 n_looks;  /* polls of the mailbox before it was sent; these may have missed its leader */
   HwReplyFunc done; /* nullable: nobody waits for the reply */
   gpointer user_data;
-  HwBatch *batch; /* owned, nullable: is scheduled */
+  HwBatch *batch; /* owned, nullable: the events to schedule */
 } Call;
 
 void
@@ -85,8 +88,8 @@ is_take (const Call *self)
   return self->mail.kind == HW_MAIL_REQUEST && self->operation == HW_OPERATION_TAKE;
 }
 
-/* Whether a bus without groups and scheduled events has the answer too, so that it needs no leader.
- */
+/* Whether the call only reads, so that a bus without groups and scheduled events can answer it
+ * locally and needs no leader for it. */
 static gboolean
 is_passive (const Call *self)
 {
@@ -111,7 +114,8 @@ is_too_late (const Call *self)
 
 /* --- The end of a call ----------------------------------------------------------------------- */
 
-/* Takes the reply to a call that is in no list. @reply, @error: as for HwReplyFunc. */
+/* Answers and frees a call that has been removed from all lists. @reply, @error: as for
+ * HwReplyFunc. */
 static void
 finish (const HwReply *reply, const GError *error, gpointer user_data)
 {
@@ -158,7 +162,9 @@ send_cancellation (Call *self)
                              self->mail.term });
 }
 
-/* Outcomes of jobs are worth having late, and a take can carry them too. */
+/* Whether the call can be dropped because its caller has left. Outcomes of jobs are still worth
+ * delivering late, so requests that settle jobs are never dropped. Nor are takes, which can carry
+ * outcomes too. */
 static gboolean
 is_abandoned (const Call *self)
 {
@@ -166,7 +172,7 @@ is_abandoned (const Call *self)
          (hw_operations[self->operation].flags & HW_OPERATION_SETTLES) == 0;
 }
 
-/* Returns: whether the call has ended. */
+/* Returns: TRUE if the call was dropped, and is freed. */
 static gboolean
 drop_if_abandoned (Call *self)
 {
@@ -180,7 +186,9 @@ drop_if_abandoned (Call *self)
   return TRUE;
 }
 
-/* A new leader does not know which events the last one has stored since the mark. */
+/* Fails a marked call about the schedule that has waited too long for a leader. A new leader cannot
+ * tell which scheduled events its predecessor stored after the mark, so the call could affect newer
+ * ones. Returns: TRUE if the call was dropped, and is freed. */
 static gboolean
 drop_if_late (Call *self)
 {
@@ -192,7 +200,8 @@ drop_if_late (Call *self)
   return TRUE;
 }
 
-/* A delay counts on the clock of the database, which is known only once there is a session. */
+/* Converts the due time of a delayed event to the clock of the database. This is done only when the
+ * call is sent, because the offset of that clock is unknown until there is a session. */
 static void
 correct_delay (Call *self)
 {
@@ -231,7 +240,8 @@ send_call (Call *self)
       return;
     }
   g_hash_table_insert (self->forwarder->sent, &self->mail.number, self);
-  /* A take acknowledges jobs too, so it is sent even if its caller has left. */
+  /* A take can carry acknowledgments, so it is sent even if its caller has left. The cancellation
+   * keeps it from waiting for new jobs. */
   if (is_long_poll (self) && self->done == NULL)
     send_cancellation (self);
 }
@@ -313,7 +323,8 @@ send_or_hold (Call *self)
     hold (self);
 }
 
-/* Returns: (nullable): @self, unless it has ended. */
+/* Sends the call, or queues it until it has its mark or a leader. Returns: (nullable): @self, or
+ * NULL if the budget has refused it and it is freed. */
 static Call *
 start (Call *self)
 {
@@ -474,7 +485,8 @@ set_mark (Call *self, const HwAnswer *mark)
   g_variant_get_data (self->mail.body);
 }
 
-/* @self has left `unmarked`. @error: (nullable): why it has no mark. */
+/* Sends or fails @self, which has been removed from `unmarked`, and then the calls that have queued
+ * up behind it. @error: (nullable): why it has got no mark. */
 static void
 end_marking (Call *self, const GError *error)
 {
@@ -540,8 +552,8 @@ get_group (const Call *self)
   return group;
 }
 
-/* Jobs that no worker has seen must not lose an attempt. @self: a take, or an earlier recall of it.
- */
+/* Asks the leader to take back the jobs of a take, because jobs that no worker has seen must not
+ * lose an attempt. @self: the take, or an earlier recall of it that has failed. */
 static void
 send_recall (const Call *self)
 {
@@ -553,7 +565,8 @@ send_recall (const Call *self)
   start (recall);
 }
 
-/* A leader before version 0.5 has no calendar events, so its older list is complete. */
+/* Repeats HW_OPERATION_DESCRIBE_SCHEDULED as HW_OPERATION_FIND_SCHEDULED for a leader before
+ * version 0.5. Such a leader has no calendar events, so the older operation leaves nothing out. */
 static void
 ask_older_leader (Call *self)
 {
@@ -571,8 +584,8 @@ ask_older_leader (Call *self)
   send_or_hold (self);
 }
 
-/* Ends a call that was sent. A take whose outcome is unknown is recalled until a leader confirms
- * that. */
+/* Ends a call that was sent. A take is recalled if its outcome is unknown, or if it has brought
+ * jobs for a caller that has left. The recall is repeated until a leader confirms it. */
 static void
 on_reply (const HwReply *reply, const GError *error, gpointer user_data)
 {
@@ -609,7 +622,8 @@ lose (Call *self)
   on_reply (NULL, error, self);
 }
 
-/* The next review asks for the leader, which spares the database a loop of claims. */
+/* Queues a call again that has come back unserved. Unlike hold(), this leaves it to the next
+ * hw_forwarder_review() to find the leader, which spares the database a tight loop of claims. */
 static void
 take_back (Call *self)
 {
@@ -650,7 +664,9 @@ hw_forwarder_receive (HwForwarder *self, const HwMail *mail)
 
 /* --- Calls that get no reply ----------------------------------------------------------------- */
 
-/* Whoever looks at a bus to find out what is wrong with it should not have to wait. */
+/* Whether the call has waited too long. A call that only reads fails at once while the database is
+ * unavailable, because somebody who inspects a bus to find out what is wrong should not have to
+ * wait. */
 static gboolean
 is_overdue (const Call *self, const GError *trouble)
 {
@@ -695,7 +711,8 @@ is_lost (const Call *self, const GError *trouble)
          (trouble != NULL && is_overdue (self, trouble));
 }
 
-/* Mail stays on this machine while the database is slow. */
+/* Drops the abandoned requests that are still in the mailbox. They count as sent, but stay on this
+ * machine for as long as the database is slow. */
 static void
 withdraw_abandoned (HwForwarder *self)
 {
@@ -763,7 +780,8 @@ hw_forwarder_review (HwForwarder *self, const GError *trouble)
   hw_forwarder_flush (self, NULL);
 }
 
-/* Returns: (transfer full) (nullable): why a long poll has to end. */
+/* Returns: (transfer full) (nullable): an error if the caller of a long poll has lost its
+ * permission, or its permissions differ from those that were sent to the leader. */
 static GError *
 check_caller (Call *self)
 {
@@ -801,7 +819,8 @@ hw_forwarder_review_callers (HwForwarder *self)
       HwReplyFunc done = call->done;
       g_autoptr (GError) error = done != NULL && is_long_poll (call) ? check_caller (call) : NULL;
 
-      /* The reply comes at once then, with any jobs that have been started. */
+      /* When headwayd stops, ask the leader to reply at once. The reply still delivers any jobs
+       * that it has already started. */
       if (error == NULL && get_engine (self)->is_shut_down && is_long_poll (call) &&
           call->mail.peer != NULL)
         send_cancellation (call);

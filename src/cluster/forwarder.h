@@ -8,28 +8,33 @@ G_BEGIN_DECLS
 /**
  * HwForwarder:
  *
- * Sends the requests of this machine's callers to the leaders of their buses, and hands out the
- * replies. A request is sent again only if it has come back unserved (decision 212). The cluster
- * embeds it.
+ * Sends the requests of this machine's callers to the leaders of their buses, and passes the
+ * replies back. Each request in progress is a *call*. A call is sent again only if it has come back
+ * unserved (decision 212). HwCoordinator embeds this struct.
+ *
+ * A request that cancels or retries a selection of jobs must not affect jobs that were added after
+ * it arrived. So the forwarder first asks the database for a *mark*, which consists of the last
+ * event id, the last row of the inbox and a snapshot of the committed transactions. The mark
+ * travels with the request.
  */
 typedef struct
 {
   HwMailbox *mailbox;    /* borrowed */
-  GQueue unsent;         /* of the struct in forwarder.c (owned): waiting for a leader */
-  GQueue unmarked;       /* of the same: waiting for HW_QUERY_MARK */
-  guint64 marked_number; /* the last call before that was asked */
-  GHashTable *sent;      /* owned: number → the same (owned) */
+  GQueue unsent;         /* Call (owned), see forwarder.c: waiting for a leader */
+  GQueue unmarked;       /* Call (owned): waiting for HW_QUERY_MARK */
+  guint64 marked_number; /* `last_number` when that query was last sent */
+  GHashTable *sent;      /* owned: number → Call (owned) that waits for its reply */
   GHashTable *workers; /* owned: connection → GPtrArray of the HwLeader (owned) that it has used */
   char *suffix;        /* owned: tells the connections of this process from those of others */
   guint64 last_number;
-  gint64 bytes; /* of all calls */
+  gint64 bytes; /* the memory that all calls use */
 } HwForwarder;
 
 void hw_forwarder_init (HwForwarder *self, HwMailbox *mailbox);
 /* Precondition: no call is left. */
 void hw_forwarder_clear (HwForwarder *self);
 
-/* These serve HwRouter. */
+/* These functions implement HwRouter. */
 gpointer hw_forwarder_request (HwForwarder *self,
                                HwLeader *leader,
                                const HwCaller *caller,
@@ -45,15 +50,17 @@ void hw_forwarder_schedule (HwForwarder *self,
 void hw_forwarder_abandon (HwForwarder *self, const char *connection);
 void hw_forwarder_review_callers (HwForwarder *self);
 
-/* Returns: (transfer full) (nullable): the query that tells which jobs are older than the calls. */
+/* Returns: (transfer full) (nullable): the query for the mark of the calls that wait for one on the
+ * bus of @leader. */
 HwQuery *hw_forwarder_ask_mark (HwForwarder *self, HwLeader *leader);
 void hw_forwarder_take_mark (HwForwarder *self, HwLeader *leader, const PGresult *result);
 
 void hw_forwarder_receive (HwForwarder *self, const HwMail *mail);
-/* Sends the calls whose bus has a leader by now. @claimed: (nullable): has just asked for one. */
+/* Sends the waiting calls whose bus has a leader by now. @claimed: (nullable): has just got the
+ * answer to its claim. If its bus needs no leader, its read-only calls are answered locally. */
 void hw_forwarder_flush (HwForwarder *self, HwLeader *claimed);
-/* Fails the calls that will get no reply, or have waited too long. @trouble: (nullable): why the
- * database is away. */
+/* Fails the calls that will get no reply or have waited too long, and tries again to find a leader
+ * for the others. @trouble: (nullable): why the database is unavailable. */
 void hw_forwarder_review (HwForwarder *self, const GError *trouble);
 
 static inline gboolean

@@ -7,7 +7,7 @@
 
 #define BEAT_US (2 * G_USEC_PER_SEC)
 
-/* The journal names a clock that differs by this much from that of the database. */
+/* A warning is logged if the local clock differs by this much from that of the database. */
 #define SKEW_MAX_US (5 * G_TIME_SPAN_SECOND)
 
 static HwQuery *
@@ -77,8 +77,9 @@ note_twin (HwMachine *machine, gboolean has_twin)
       ((HwMember *) at->data)->log->cluster.conflict = has_twin ? "cluster-node" : NULL;
 }
 
-/* The database has read its clock between the question and the answer. The estimate changes only as
- * far as that demands, so a slow answer does not spoil it. */
+/* Updates the estimate of the database's clock. The database has read its clock at some moment
+ * between the query and the answer, which gives a lower and an upper bound. The estimate moves only
+ * as far as needed to lie between them, so a slow answer does not make it worse. */
 static void
 take_clock (HwHeartbeat *self, const PGresult *result)
 {

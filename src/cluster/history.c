@@ -3,12 +3,13 @@
 
 #include "cluster/history.h"
 
-/* Only commits that add scheduled events count, and a request waits for few of those. */
+/* Only commits that add scheduled events are kept, and few of those happen while a request is on
+ * its way, so this many are enough. */
 #define COMMITS_MAX 1024
 
 typedef struct
 {
-  guint64 transaction; /* 0, which every snapshot shows, for the start of the term */
+  guint64 transaction; /* 0 for the start of the term, which every snapshot includes */
   guint64 last_scheduled;
 } Commit;
 

@@ -8,8 +8,9 @@ G_BEGIN_DECLS
 /**
  * HwCommitHistory:
  *
- * How far the schedule had come at the last commits of a term. With the snapshot of a request, that
- * tells which scheduled events are older than the request. A leader embeds it.
+ * Remembers, for the recent commits of a term, the database transaction and the number of the last
+ * scheduled event. The snapshot in a request says which transactions were committed before it, so
+ * this history tells which scheduled events are older than the request. HwLeader embeds it.
  */
 typedef struct
 {
@@ -19,11 +20,13 @@ typedef struct
 
 void hw_commit_history_init (HwCommitHistory *self);
 void hw_commit_history_clear (HwCommitHistory *self);
-/* A term begins, and has loaded the events up to @last_scheduled. */
+/* Starts the history of a new term, which has loaded the scheduled events up to the number
+ * @last_scheduled. */
 void hw_commit_history_reset (HwCommitHistory *self, guint64 last_scheduled);
-/* The commit in progress was @transaction. */
+/* Records that the commit in progress has succeeded as the database transaction @transaction. */
 void hw_commit_history_add (HwCommitHistory *self, guint64 transaction);
-/* Sets `last_scheduled` of @request. FALSE if its snapshot is older than the history. */
+/* Sets `last_scheduled` of @request to the last scheduled event that its snapshot includes. Returns
+ * FALSE if the snapshot is older than the whole history. */
 gboolean hw_commit_history_locate (const HwCommitHistory *self, HwRequest *request);
 
 G_END_DECLS

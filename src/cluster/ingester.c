@@ -10,25 +10,28 @@
 
 #define LOG_INTERVAL_US ((gint64) 60 * G_USEC_PER_SEC)
 
-/* Future rows are in no hurry, because the inbox publishes them too when they are due. */
+/* The interval between passes over future rows. They need not reach the schedule quickly, because a
+ * row that is still in the inbox when it is due is published from there. */
 #define FUTURE_US (2 * G_USEC_PER_SEC)
 
-/* A topic that has found no room is skipped for this long. */
+/* A topic whose row has found no room in the queue is skipped for this long. */
 #define SKIP_US     (200 * G_TIME_SPAN_MILLISECOND)
 #define SKIPPED_MAX 1024
 
+/* The limit on the length of `published`, normally and while cancellations read it. */
 #define PUBLISHED_MAX      8192
 #define PUBLISHED_READ_MAX (32 * PUBLISHED_MAX)
 
-/* The rows of one principal from one answer. No further ones are taken until all have ended. */
+/* The rows of one principal from one answer, while they are being published. No further rows of
+ * that principal are taken until all of these have ended. */
 typedef struct
 {
   const char *name; /* borrowed: its key in `lanes` */
   HwRowKind kind;
   guint n_rows;
-  guint64 oldest; /* of these, as is the next */
+  guint64 oldest; /* the lowest row number; `newest` is the highest */
   guint64 newest;
-  guint blocked_from; /* later rows would overtake one that has to wait */
+  guint blocked_from; /* the first `place` that must wait; no later row may pass it */
   gboolean lacks_room;
   gboolean is_filling;
   gboolean has_progress;
@@ -84,7 +87,9 @@ begin_pass (HwIngester *self, HwInboxPass *pass)
     pass->newest = pass->oldest_blocked = self->oldest_skipped;
 }
 
-/* A row that the database has deleted is no event until its lane has ended. */
+/* Completes the pass. The rows of a lane that is still open count as moving, even if the pass has
+ * not seen them: the database may already have deleted them, while the bus does not have their
+ * events yet. */
 static void
 end_pass (HwIngester *self, HwInboxScan *scan)
 {
@@ -117,7 +122,8 @@ add_skipped (HwIngester *self, HwQuery *query)
   hw_query_add_string (query, g_string_append_c (json, '}'), FALSE);
 }
 
-/* A row that the schedule has must not be fetched again, because it may be due by then. */
+/* Nothing is fetched while rows that were handed to the schedule wait for their deletion. Such a
+ * row may have become due in the meantime, and would be published twice. */
 HwQuery *
 hw_ingester_ask (HwLeader *leader)
 {
@@ -144,7 +150,8 @@ hw_ingester_ask (HwLeader *leader)
 
 /* --- The end of a row ------------------------------------------------------------------------ */
 
-/* Rows that have to wait are tried again after the next look at the inboxes. */
+/* Frees @lane once all its rows have ended, and fetches more rows if it has made progress.
+ * Otherwise its rows are tried again when the mailbox next polls the inboxes. */
 static void
 review_lane (HwLeader *leader, Lane *lane)
 {
@@ -155,7 +162,7 @@ review_lane (HwLeader *leader, Lane *lane)
   g_hash_table_remove (leader->ingester.lanes, lane->name);
 }
 
-/* @error: (nullable): the row is still there. */
+/* @error: (nullable): why the row is still in the inbox. */
 static void
 end_row (const GError *error, gpointer user_data)
 {
@@ -170,7 +177,8 @@ end_row (const GError *error, gpointer user_data)
   hw_leader_unref (self->leader);
 }
 
-/* Returns: (transfer full): see jobs_of() in leaders.sql. */
+/* Returns: (transfer full): the name of the record that stands for the inbox row @number in a
+ * commit; see jobs_of() in leaders.sql. */
 static char *
 name_record (guint64 number)
 {
@@ -178,6 +186,8 @@ name_record (guint64 number)
 }
 
 static void
+/* Marks the row as refused. It stays in the inbox with @error as the reason, and is not tried
+ * again. */
 set_aside (Row *self, const GError *error)
 {
   HwLeader *leader = self->leader;
@@ -217,7 +227,9 @@ remember (HwIngester *self, HwInboxEvent event)
   g_array_append_val (self->published, event);
 }
 
-/* The limits of the schedule do not apply to the inbox. */
+/* Whether the row stays in the inbox for another try instead of being refused. That includes a
+ * future row that exceeds a limit of the schedule, because those limits do not apply to the
+ * inbox. */
 static gboolean
 must_wait (const Row *self, const GError *error)
 {
@@ -242,7 +254,8 @@ on_published (HwBatch *batch, const GError *error, gpointer user_data)
 
 /* --- Publishing ------------------------------------------------------------------------------ */
 
-/* Before revision 9, the facts of a row end with its role or its transaction. */
+/* The priority is the last word in the facts of a row. Before revision 9 of the schema, the facts
+ * end with the role or the transaction, and the priority is 0. */
 static int
 get_priority (const HwAnswer *answer)
 {
@@ -281,7 +294,9 @@ make_event (HwEngine *engine, const HwAnswer *answer, GError **error)
            : NULL;
 }
 
-/* The database has checked the permission, and each role has the limits of an account. */
+/* Makes the caller that stands for the SQL role @role. It may do everything, because the database
+ * has already checked the permission. Each role is an account of its own, so that limits apply to
+ * it. */
 static void
 import_role (HwCaller *caller, HwEngine *engine, const char *role, const HwEvent *event)
 {
@@ -304,7 +319,8 @@ is_shared_by_topic (HwBus *bus)
   return n > 0;
 }
 
-/* Whether @event would take the room for which a scheduled event waits. */
+/* Whether @event has to wait because it would take the room in the queue for which a due scheduled
+ * event is waiting. */
 static gboolean
 must_yield (HwBus *bus, const HwEvent *event)
 {
@@ -322,7 +338,9 @@ get_role (const HwAnswer *answer, HwRowKind kind)
   return kind == HW_ROWS_FUTURE ? strchr (answer->facts, ' ') + 1 : answer->facts;
 }
 
-/* Lets other topics pass that of @key, if a group gives each a share of the queue. */
+/* Skips the topic in @key for a while, so that the principal's rows with other topics can pass it.
+ * That helps only if a group gives each topic its own share of the queue. Returns: whether the
+ * topic is now skipped. */
 static gboolean
 skip_topic (HwLeader *leader, const Lane *lane, const char *key, guint64 number)
 {
@@ -354,7 +372,8 @@ start_row (HwLeader *leader, Lane *lane, const HwAnswer *answer, HwBatch *batch)
   return batch;
 }
 
-/* The commit that gives the schedule its record also deletes the row. Returns: as publish(). */
+/* Hands a future row to the schedule. The commit that stores the scheduled event also deletes the
+ * row, so the event is always in exactly one of the two places. Returns: as publish(). */
 static gboolean
 hand_over (HwLeader *leader, Lane *lane, guint64 number, const HwCaller *caller, HwBatch *batch)
 {
@@ -424,11 +443,12 @@ publish (HwLeader *leader, Lane *lane, const HwAnswer *answer)
   return is_moving;
 }
 
-/* Returns: (nullable): NULL if rows of that principal are still in progress. */
+/* Returns: (transfer none) (nullable): a new lane for the principal in @prefix, or NULL if earlier
+ * rows of that principal are still in progress. */
 static Lane *
 open_lane (HwIngester *self, const char *prefix)
 {
-  /* No principal has this character. */
+  /* The "+" gives future rows a lane of their own. It cannot occur in the name of a principal. */
   g_autofree char *name = g_strconcat (prefix, self->asked == HW_ROWS_FUTURE ? "+" : "", NULL);
   Lane *lane;
 
@@ -441,7 +461,8 @@ open_lane (HwIngester *self, const char *prefix)
   return lane;
 }
 
-/* Takes the rows of one principal. Returns: whether @at has a row of the next one. */
+/* Processes the consecutive rows of one principal, and advances @at past them. Returns: whether @at
+ * is then on a row of the next principal. */
 static gboolean
 take_rows (HwLeader *leader, HwInboxPass *pass, HwAnswer *at)
 {
@@ -480,14 +501,16 @@ hw_ingester_take_answer (HwLeader *leader, const PGresult *result)
     return;
   hw_answer_next (&more);
   hw_answer_next (&newest);
-  /* The principals before `next` may have got rows meanwhile. */
+  /* A pass of several queries is followed by another pass, because the principals that it visited
+   * first may have got new rows in the meantime. */
   scan->is_wanted |= scan->next != NULL && more.text == NULL && self->asked == HW_ROWS_READY;
   g_free (scan->next);
   scan->next = g_strdup (more.text);
   scan->current.newest = MAX (scan->current.newest, newest.id);
   for (gboolean has_row = hw_answer_next (&at); has_row;)
     has_row = take_rows (leader, &scan->current, &at);
-  /* Rows that can pass the skipped ones may be further back. */
+  /* If topics were newly skipped, rows that can pass them may lie further back in the inbox. So the
+   * pass must not report that all rows have settled. */
   if (g_hash_table_size (self->skipped) > n_skipped)
     scan->current.oldest_moving = MIN (scan->current.oldest_moving, self->oldest_skipped);
   if (scan->next == NULL)

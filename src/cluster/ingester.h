@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* Empties the inbox of a bus: publishes the rows that are ready, and hands the others to the
- * schedule. */
+/* The ingester empties the inbox of a bus, which is the table into which applications publish from
+ * SQL. It runs on the leader, publishes the rows that are ready, and hands the rows with a future
+ * time to the schedule.
+ *
+ * It reads each of these two kinds of rows in *passes*. A pass fetches the first rows of every
+ * principal, and may take several queries. */
 #pragma once
 
 #include "cluster/member.h"
@@ -14,25 +18,27 @@ typedef enum
   HW_N_ROW_KINDS
 } HwRowKind;
 
-/* What a pass over all principals has found. Rows are named by their numbers. */
+/* What one pass has found. Rows are identified by their numbers. */
 typedef struct
 {
   guint64 number;         /* of the pass */
-  guint64 newest;         /* 0: it has found none */
-  guint64 oldest_moving;  /* on its way out of the inbox; G_MAXUINT64: none, as for the next */
-  guint64 oldest_blocked; /* waits for room */
-  guint64 blocked_roles;  /* of such rows: a set of hw_inbox_hash_role() */
+  guint64 newest;         /* the highest row; 0: the pass has found none */
+  guint64 oldest_moving;  /* the lowest row on its way out of the inbox; G_MAXUINT64: none */
+  guint64 oldest_blocked; /* the lowest row that waits for room; G_MAXUINT64: none */
+  guint64 blocked_roles;  /* the roles of the blocked rows, as bits from hw_inbox_hash_role() */
 } HwInboxPass;
 
+/* The passes over one kind of rows. */
 typedef struct
 {
   gboolean is_wanted;
-  char *next;      /* owned, nullable: the principal with which `current` goes on */
-  guint64 awaited; /* the passes up to this one follow each other without a pause */
+  char *next;      /* owned, nullable: the principal at which `current` continues */
+  guint64 awaited; /* passes follow each other without a pause up to this number */
   HwInboxPass current;
   HwInboxPass last;
 } HwInboxScan;
 
+/* An event that was published from the inbox, with its row and the transaction that inserted it. */
 typedef struct
 {
   guint64 id;
@@ -40,20 +46,20 @@ typedef struct
   guint64 transaction;
 } HwInboxEvent;
 
-/* A leader embeds it. */
+/* HwLeader embeds this struct. */
 typedef struct
 {
   HwInboxScan scans[HW_N_ROW_KINDS];
   HwRowKind asked;
   GHashTable *lanes;   /* owned: name of a principal → the struct in ingester.c (owned) */
-  GHashTable *skipped; /* owned: the keys for fetch_inbox() in inbox.sql */
+  GHashTable *skipped; /* owned: the topics that fetch_inbox() in inbox.sql is to skip */
   guint64 oldest_skipped;
   gint64 skipped_until_us;
-  guint n_handing;   /* rows that the schedule has, and the next commit deletes */
-  GArray *published; /* owned: HwInboxEvent, for all such events after `forgotten_id` */
+  guint n_handing;   /* rows handed to the schedule, which the next commit deletes */
+  GArray *published; /* owned: HwInboxEvent, complete for the ids after `forgotten_id` */
   guint64 forgotten_id;
   guint64 n_forgotten; /* elements that were removed from the start of `published` */
-  guint n_readers;     /* of `published`, which may grow longer meanwhile */
+  guint n_readers;     /* cancellations that read `published`, which raises its limit */
   gint64 next_future_us;
   gint64 next_log_us;
 } HwIngester;
@@ -84,7 +90,7 @@ hw_ingester_clear (HwIngester *self)
   g_array_unref (self->published);
 }
 
-/* A term begins at the event @last_id. */
+/* Prepares for a new term. @last_id: the last event of the log when the term begins. */
 static inline void
 hw_ingester_reset (HwIngester *self, guint64 last_id)
 {
@@ -94,9 +100,9 @@ hw_ingester_reset (HwIngester *self, guint64 last_id)
   self->scans[HW_ROWS_READY].is_wanted = TRUE;
 }
 
-/* The inbox may have rows of @kind. */
+/* Requests a pass, because the inbox may have rows of @kind. */
 void hw_ingester_wake (HwLeader *leader, HwRowKind kind);
-/* Returns: the number of a pass that begins after this call. */
+/* Requests a pass. Returns: the number of the first pass that begins after this call. */
 guint64 hw_ingester_await_pass (HwLeader *leader, HwRowKind kind);
 /* Call this several times a second. */
 void hw_ingester_tick (HwLeader *leader);

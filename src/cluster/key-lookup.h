@@ -9,8 +9,8 @@ G_BEGIN_DECLS
  * HwKeyLookup:
  *
  * Fetches idempotency keys from the database into the log. A machine knows only the keys of the
- * events that it has published itself, and a leader has to judge every scheduled event by its key.
- * A leader embeds it.
+ * events that it has published itself, but the leader has to check the key of every event that is
+ * to be scheduled, whichever machine has used that key before. HwLeader embeds this struct.
  */
 typedef struct
 {
@@ -23,7 +23,8 @@ typedef struct
 /* Counts all lookups as answered. */
 void hw_key_lookup_reset (HwKeyLookup *self);
 
-/* @account: pays for the key of @batch. Returns: the `n_answered` at which the log knows it. */
+/* Queues a lookup of the key of @batch. @account: is charged for the key. Returns: the value that
+ * `n_answered` has to reach before the log knows the result. */
 guint64 hw_key_lookup_add (HwKeyLookup *self, const HwBatch *batch, guint32 account);
 /* Returns: (transfer full) (nullable). */
 HwQuery *hw_key_lookup_ask (HwKeyLookup *self, const HwLog *log);

@@ -13,10 +13,10 @@
 #define HELD_EVENTS 1024
 #define HELD_BYTES  ((gsize) 2 * 1024 * 1024)
 
-/* The backlogs of a full queue are shared at most this often. */
+/* The leader shares the sizes of the backlogs with the other machines at most this often. */
 #define SHARE_US (20 * G_TIME_SPAN_MILLISECOND)
 
-/* The answer of put_reports() in inbox.sql counts for this long. */
+/* What put_reports() in inbox.sql has said about a target is trusted for this long. */
 #define TARGET_US G_USEC_PER_SEC
 
 typedef struct
@@ -137,7 +137,8 @@ hw_leader_new_lost_error (const HwLeader *self)
 {
   HwBus *bus = get_bus (self);
 
-  /* If a close does not reach the database, other machines keep the bus and what was committed. */
+  /* The error is CLOSED only if the database has the bus as closed. If the close has not reached
+   * it, other machines still have the bus, including whatever this request has committed. */
   if (self->member->is_closed_everywhere && (bus == NULL || !bus->is_stopping))
     return hw_error_new_closed (self->member->log->name);
   return hw_error_new_unstored (
@@ -223,7 +224,8 @@ ask_claim (HwLeader *self)
   HwMember *member = self->member;
   HwQuery *query;
 
-  /* The next term must not fence an append of the last one. */
+  /* Wait until the fenced appends of the last term are answered. If one of them were sent again, it
+   * would carry the new term, and the database would wrongly accept it. */
   if (self->claim == HW_CLAIM_NONE || member->step != HW_MEMBER_FOLLOWING || member->must_enter ||
       member->must_jump || get_bus (self)->is_closing || hw_member_has_fenced_append (member))
     return NULL;
@@ -260,7 +262,8 @@ take_claim (HwLeader *self, const PGresult *result)
   hw_mailbox_announce (self->mailbox, member->log->name);
 }
 
-/* The records may name events up to the last one of the database. */
+/* Asks for the next records. Loading begins only when this machine has caught up with the log,
+ * because the records may refer to any event that the database has. */
 static HwQuery *
 ask_load (HwLeader *self)
 {
@@ -382,7 +385,8 @@ on_probed (const GError *error, gpointer user_data)
   g_free (probe->target);
 }
 
-/* Returns: (transfer none): it is part of the next commit. */
+/* Finds or creates the target @name, and includes it in the next commit. Returns: (transfer
+ * none). */
 static Target *
 touch_target (HwLeader *self, const char *name)
 {
@@ -414,7 +418,9 @@ hw_leader_check_cycle (const HwLeader *self, const char *name)
     "the reports would form a cycle that leads back to this bus; report to another one");
 }
 
-/* The group deletes the records of the reports at once, so the next commit has both changes. */
+/* The batch is confirmed before its reports are committed. That is safe, because the group then
+ * deletes its records of these reports at once, so the next commit has both changes. If the state
+ * of the target is not known, a commit asks for it first. */
 void
 hw_leader_report (HwLeader *self, const char *name, HwBatch *batch)
 {
@@ -443,8 +449,9 @@ hw_leader_report (HwLeader *self, const char *name, HwBatch *batch)
 
 /* --- Commits --------------------------------------------------------------------------------- */
 
-/* Copies the events that jobs need beyond retention, and raises `hold_id` behind them. One dead
- * letter would otherwise keep all later rows. Returns: whether that was all. */
+/* Copies the events that jobs still need beyond retention into the next commit, and raises
+ * `hold_id` past them. Without the copies, one failed job would keep all later rows of the log in
+ * the database. Returns: whether all such events have been copied. */
 static gboolean
 copy_held (HwLeader *self, HwGroups *groups)
 {
@@ -525,7 +532,7 @@ build_commit (HwLeader *self, const char *term)
   return query;
 }
 
-/* Returns: whether they have changed. */
+/* Updates `backlogs` for the next commit. Returns: whether they have changed. */
 static gboolean
 share_backlogs (HwLeader *self, HwGroups *groups)
 {
@@ -556,7 +563,8 @@ is_hold_behind (HwLeader *self, HwGroups *groups)
   return self->hold_id < end_id && !hw_log_reader_is_waiting (&self->cache.reader);
 }
 
-/* Everything that a reply has seen is in the commit that it waits for. */
+/* The groups are flushed first, so that the commit for which a reply waits includes every change
+ * that the reply may reflect. */
 static HwQuery *
 ask_commit (HwLeader *self)
 {
@@ -578,7 +586,8 @@ ask_commit (HwLeader *self)
   return build_commit (self, self->term);
 }
 
-/* The groups rest while they are copied, and go on here if the move fails. */
+/* Copies the next records of a bus that moves into the cluster. The groups are paused during the
+ * copy, and resume on this machine if the move fails. */
 static HwQuery *
 ask_import (HwLeader *self)
 {
@@ -613,7 +622,8 @@ take_commit (HwLeader *self, const PGresult *result)
 {
   if (hw_answer_has (result, "stale"))
     {
-      /* The next append of an import finds out what has happened. */
+      /* If an import was rejected, stop copying. Its next append finds out what has happened to the
+       * bus. */
       self->has_copied_all |= is_importing (self);
       hw_leader_step_down (self);
       return;
@@ -638,7 +648,7 @@ take_commit (HwLeader *self, const PGresult *result)
 
 /* --- Queries --------------------------------------------------------------------------------- */
 
-/* The two take turns. */
+/* Key lookups and commits take turns, so that neither starves the other. */
 static HwQuery *
 ask_keys_or_commit (HwLeader *self)
 {

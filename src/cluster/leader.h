@@ -28,52 +28,57 @@ typedef enum
 /**
  * HwLeader:
  *
- * Leads one bus while this machine has its term: loads the groups and the schedule, and commits
- * their records behind the fence. It also copies them for a bus that moves in. Whenever its state
- * may differ from that in the database, it discards it and claims a new term (decision 211). Each
- * member has one. Counted by references.
+ * Runs the groups and the schedule of one bus while this machine is its leader. Each period of
+ * leadership is a *term* with a random name. At the start of a term, the leader catches up with the
+ * log and loads the records of the groups and the schedule. It then commits their changes together
+ * with the name of the term, which acts as a fencing token: the database rejects the writes of a
+ * term that is over.
+ *
+ * Whenever the state in memory may differ from that in the database, the leader discards it and
+ * claims a new term (decision 211). It also copies the records of a bus that moves into the
+ * cluster. Every member has an HwLeader, even while another machine leads. It is reference-counted.
  */
 struct _HwLeader
 {
   HwMember *member;   /* owned */
   HwMailbox *mailbox; /* borrowed, until the member is gone */
   HwLeaderStep step;
-  char *term;           /* owned, nullable */
-  guint n_terms;        /* that have ended */
-  HwClaimKind claim;    /* to make */
-  HwClaimKind claimed;  /* by the last such query */
-  char *claimed_term;   /* owned, nullable */
+  char *term;           /* owned, nullable: NULL unless this machine leads */
+  guint n_terms;        /* the number of terms that have ended */
+  HwClaimKind claim;    /* the claim to send next */
+  HwClaimKind claimed;  /* the claim that was sent last */
+  char *claimed_term;   /* owned, nullable: the term that this claim has proposed */
   guint asked_in;       /* `n_terms` at the last query */
   guint64 refresh;      /* see hw_member_refresh() */
-  char *loaded;         /* owned, nullable: the name of the last record */
-  gboolean has_turn;    /* before the member */
-  gboolean has_fetched; /* from the inbox, in its last turn */
+  char *loaded;         /* owned, nullable: the name of the last record loaded so far */
+  gboolean has_turn;    /* its next query goes before that of the member */
+  gboolean has_fetched; /* its last turn went to the ingester */
 
   /* The next commit. */
   gboolean wants_commit;
   HwRecords *changes;  /* owned */
   GString *released;   /* owned: pairs of ids, each with a comma in front */
-  GHashTable *targets; /* owned: name of a bus → the struct in leader.c (owned) */
-  GArray *waiters;     /* owned: of the other struct there */
-  guint n_committing;  /* the first of these wait for the commit that is in progress */
-  guint64 hold_id;     /* the rows of the log in front of it may go; 0: all may */
+  GHashTable *targets; /* owned: name of a bus that gets reports → Target (owned) */
+  GArray *waiters;     /* owned: Waiter; both structs are in leader.c */
+  guint n_committing;  /* so many of the first `waiters` wait for the commit in progress */
+  guint64 hold_id;     /* the database may delete the rows before this id; 0: any row */
   HwLogCache cache;
   HwBundler bundler;
   HwCommitHistory history;
   char *backlogs; /* owned, nullable: as they were last shared */
   gint64 next_share_us;
-  gboolean has_news;       /* for the other machines, after the commit */
-  gboolean has_reports;    /* likewise */
+  gboolean has_news;       /* the other machines must hear of new backlogs after the commit */
+  gboolean has_reports;    /* likewise of new reports in the inboxes */
   gboolean has_copied_all; /* of a bus that moves in */
 
   HwIngester ingester;
   HwKeyLookup keys;
-  gboolean has_asked_for_keys; /* in its last query */
-  GQueue requests;             /* for responder.c */
+  gboolean has_asked_for_keys; /* its last query was for keys, so a commit goes next */
+  GQueue requests;             /* the requests that responder.c has yet to serve */
   guint n_unsent;              /* for forwarder.c, as are the next two */
   gboolean wants_mark;
   gpointer
-    cancellation;   /* borrowed, nullable: the last call about the schedule that lacks its mark */
+    cancellation;   /* borrowed, nullable: the last call on the schedule that awaits its mark */
   gint64 survey_us; /* for survey.c, as is the next */
   gboolean is_surveyed;
 };
@@ -83,33 +88,37 @@ void hw_leader_unref (HwLeader *self);
 
 /* Asks the database who leads, and takes over if nobody does. */
 void hw_leader_claim (HwLeader *self, HwClaimKind kind);
-/* Ends the term if the member says that it is over. Call this after each of its answers. */
+/* Steps down if the member has seen another term, or is unsure of the state in the database. Call
+ * this after each answer for the member. */
 void hw_leader_review (HwLeader *self);
-/* Discards the state, and claims a new term if it had one. */
+/* Ends the term, if there is one: discards the groups and the schedule in memory, fails the waiting
+ * commits, and claims a new term if the bus needs a leader. */
 void hw_leader_step_down (HwLeader *self);
 
 /* Returns: (transfer full) (nullable). */
 HwQuery *hw_leader_ask (HwLeader *self);
 void hw_leader_take_answer (HwLeader *self, HwQueryKind kind, const PGresult *result);
 
-/* These serve HwStoreInterface. Without a term, records are ignored and @done gets an error. */
+/* These implement HwStoreInterface. Without a term, records are ignored and @done gets an error. */
 void hw_leader_put_record (HwLeader *self, const char *name, char *text);
 void hw_leader_release (HwLeader *self, HwIdRange range);
 void hw_leader_commit (HwLeader *self, HwStoreDone done, gpointer user_data);
-/* Calls those `done` that no commit will answer. Call this from the main loop. */
+/* Fails the callers of hw_leader_commit() if there is no term in which to commit. Call this from
+ * the main loop. */
 void hw_leader_fail_commits (HwLeader *self);
 /* Like hw_leader_commit(), and asks the database whether the bus @target takes reports. */
 void hw_leader_probe (HwLeader *self, const char *target, HwStoreDone done, gpointer user_data);
-/* Returns: (transfer full) (nullable): INVALID_OPTION if, as that has told, the reports of @target
- * lead back to this bus. */
+/* Call this after hw_leader_probe(). Returns: (transfer full) (nullable): INVALID_OPTION if the
+ * reports of @target lead back to this bus. */
 GError *hw_leader_check_cycle (const HwLeader *self, const char *target);
-/* Serves HwRouter. */
+/* Implements HwRouter.report(). */
 void hw_leader_report (HwLeader *self, const char *target, HwBatch *batch);
 
 /* Returns: (transfer full): the error for a request whose outcome is unknown: UNAVAILABLE, or
  * CLOSED if nothing of the bus remains. */
 GError *hw_leader_new_lost_error (const HwLeader *self);
-/* Returns: (transfer full): for a request that the leader cannot tell from newer jobs. */
+/* Returns: (transfer full): the error for a request that has arrived so late that the leader can no
+ * longer tell which jobs existed when it was made. */
 GError *hw_leader_new_late_error (void);
 
 G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwLeader, hw_leader_unref)

@@ -12,8 +12,8 @@
 #define WAITERS_MAX 1024
 #define WAIT_US     (2 * G_USEC_PER_SEC)
 
-/* The query for a bus that a client has missed comes this long after the request. If the request
- * waits, it comes sooner, after this multiple of the time that the last query took. */
+/* A name is looked up SEEK_US after a client has asked for it. If a request waits for the answer,
+ * the delay is SEEK_FACTOR times the duration of the last query, but no more than SEEK_US. */
 #define SEEK_US     (250 * G_TIME_SPAN_MILLISECOND)
 #define SEEK_FACTOR 10
 
@@ -21,7 +21,8 @@
 #define POLL_US    G_USEC_PER_SEC
 #define POLL_NAMES 1024
 
-/* Connecting may take longer than a request waits, so the connection stays for its next attempt. */
+/* Connecting may take longer than a request waits. So after a request has timed out, the connection
+ * is kept for this long, for the client's next attempt. */
 #define LINGER_US (10 * G_USEC_PER_SEC)
 
 typedef struct
@@ -144,7 +145,7 @@ joins_by_itself (const HwLookups *self)
 static gboolean
 has_awaited (const HwLookups *self)
 {
-  /* The bus of the statistics is awaited for as long as it has readers. */
+  /* The bus of the statistics is awaited for as long as it has readers, so it does not count. */
   return joins_by_itself (self) && self->engine->n_awaited > (self->engine->stats != NULL ? 1 : 0);
 }
 
@@ -200,7 +201,8 @@ hw_lookups_ask (HwLookups *self)
   g_hash_table_iter_init (&iter, self->names);
   while (g_hash_table_iter_next (&iter, &name, NULL))
     g_hash_table_add (names, name);
-  /* These do not count against NAMES_MAX, which any caller can use up. */
+  /* The names of waiting requests are kept apart from `names`, because any caller can fill that
+   * table up to NAMES_MAX. */
   for (GList *at = self->waiters.head; at != NULL; at = at->next)
     g_hash_table_add (names, ((Waiter *) at->data)->name);
   if (has_awaited (self) && g_get_monotonic_time () >= self->next_poll_us)

@@ -9,9 +9,9 @@ G_BEGIN_DECLS
 /**
  * HwLookups:
  *
- * The buses that clients have asked for and this machine does not have, and the requests that wait
- * to learn whether the cluster has them. A query that was sent before a name was added may
- * miss that bus, so only the next one decides. Embedded in HwCluster.
+ * Asks the database about buses that clients have asked for and this machine does not have, and
+ * holds the requests that wait for the answer. A query that was sent before a name was added may
+ * miss that bus, so only a later query decides about it. HwCluster embeds this struct.
  */
 typedef struct
 {
@@ -20,19 +20,21 @@ typedef struct
   GQueue waiters;       /* Waiter (owned) */
   HwLedger *ledger;     /* owned: the waiters of each account */
   guint n_queries;      /* sent so far */
-  guint n_polled;       /* the awaited buses that the present round has asked for */
-  gint64 next_query_us; /* for `names` and `waiters` */
-  gint64 next_poll_us;  /* for the awaited buses */
-  gint64 pause_us;      /* before the query for a request that waits */
+  guint n_polled;       /* the awaited buses that the current round of polling has covered */
+  gint64 next_query_us; /* when to ask for `names` and `waiters` */
+  gint64 next_poll_us;  /* when to ask for the awaited buses */
+  gint64 pause_us;      /* how long a waiting request lets its query be delayed */
   gint64 linger_until_us;
 } HwLookups;
 
 void hw_lookups_init (HwLookups *self);
 void hw_lookups_clear (HwLookups *self);
 
-/* Has @name joined if the cluster has it. Does nothing if too many names are waiting. */
+/* Looks up the bus @name soon, so that this machine can join it if the cluster has it. Does nothing
+ * if too many names are waiting. */
 void hw_lookups_add (HwLookups *self, const char *name);
-/* The same for a request that waits. Returns: FALSE if too many do. */
+/* Like hw_lookups_add(), for a request that waits for the answer. Returns: FALSE if too many
+ * requests are waiting. */
 gboolean hw_lookups_wait (HwLookups *self, const char *name, const HwLookupWait *wait);
 /* Whether the lookups need a connection. */
 gboolean hw_lookups_is_pending (const HwLookups *self);
@@ -46,9 +48,11 @@ void hw_lookups_take_answer (HwLookups *self,
                              const PGresult *result,
                              GHashTable *members,
                              gint64 took_us);
-/* The database has no schema, and therefore no bus. */
+/* Tells all waiting requests that their bus is missing. Call this if the database has no schema,
+ * and therefore no buses. */
 void hw_lookups_deny_all (HwLookups *self);
-/* Lets the requests for @name go on in the next turn. @name: (nullable): NULL for all. */
+/* Stops the requests for @name from waiting; they continue in the next turn of the main loop.
+ * @name: (nullable): NULL for all requests. */
 void hw_lookups_release (HwLookups *self, const char *name);
 /* Lets all requests go on at once, and forgets the engine. */
 void hw_lookups_stop (HwLookups *self);

@@ -3,7 +3,8 @@
 
 #include "cluster/mailbox.h"
 
-/* One row of the table has all that goes to one session at a time, in little-endian order. */
+/* One row of the mail table has all the mail of one query for one session. It is a GVariant of this
+ * type, in little-endian byte order. */
 #define BUNDLE_TYPE "a(ytssv)"
 
 /* A query takes no further mail once it has so many bytes. */
@@ -11,7 +12,8 @@
 
 #define LOOK_US (250 * G_TIME_SPAN_MILLISECOND)
 
-/* The name of a session follows it in a notification. Alone, it asks for a look. */
+/* Notifications for the mailbox begin with this character. If the name of a session follows, that
+ * session has mail. The character alone asks all machines to poll. */
 #define MARK "@"
 
 void
@@ -93,7 +95,8 @@ hw_mailbox_hear (HwMailbox *self, const char *text)
 
 /* --- Queries --------------------------------------------------------------------------------- */
 
-/* @value: (transfer floating). Returns: (transfer full): in the other of the two byte orders. */
+/* Converts between little-endian order and that of this machine, in either direction. @value:
+ * (transfer floating). Returns: (transfer full). */
 static GVariant *
 swap_if_needed (GVariant *value)
 {

@@ -6,7 +6,8 @@
 
 G_BEGIN_DECLS
 
-/* Machines of different versions exchange these numbers. */
+/* The kinds of mail, with the content of their bodies. Machines of different versions exchange
+ * these numbers, so they must not change. */
 typedef enum
 {
   HW_MAIL_REQUEST,  /* the caller and a request */
@@ -17,27 +18,28 @@ typedef enum
   HW_MAIL_REPLY,
   HW_MAIL_SCHEDULED, /* the reply to a scheduled batch: its time, and whether it is a repetition */
   HW_MAIL_RECALLED,
-  HW_MAIL_RETURNED, /* the term was not that of the recipient, which has done nothing */
+  HW_MAIL_RETURNED, /* the recipient does not hold the term, and has done nothing */
 } HwMailKind;
 
 #define HW_MAIL_REQUEST_TYPE  "(" HW_CALLER_TYPE HW_REQUEST_TYPE ")"
 #define HW_MAIL_SCHEDULE_TYPE "(" HW_CALLER_TYPE HW_SCHEDULED_BATCH_TYPE ")"
 #define HW_MAIL_CALENDAR_TYPE "(" HW_CALLER_TYPE HW_CALENDAR_BATCH_TYPE ")"
 
-/* A request that changes selected jobs has its `end_id`, `last_row` and `snapshot` in the place of
- * the connection, where a leader of version 0.3 ignores them. */
+/* A request that changes a selection of jobs carries its mark (see HwForwarder) as the text `END_ID
+ * LAST_ROW SNAPSHOT`. The text takes the place of the connection, where a leader of version 0.3
+ * ignores it. */
 #define HW_MAIL_MARK_FORMAT "%" G_GUINT64_FORMAT " %" G_GUINT64_FORMAT " "
 
-/* All members are owned. */
+/* A message between two sessions. All members are owned. */
 typedef struct
 {
   HwMailKind kind;
   guint64 number; /* of the call; each process counts from a random one */
-  char *peer;     /* the other session */
+  char *peer;     /* the session of the recipient or, in received mail, of the sender */
   char *bus;
   char *term;
   GVariant *body;
-  HwClaim claim; /* of a reply, until it has left the machine */
+  HwClaim claim; /* accounts for the size of a reply until it has left this machine */
 } HwMail;
 
 void hw_mail_free (HwMail *self);
@@ -51,19 +53,21 @@ hw_mail_has_type (const HwMail *self, const char *type)
 /**
  * HwMailbox:
  *
- * Carries mail between sessions through the database, in order and at most once. Mail to the own
- * session stays on this machine. The cluster embeds it.
+ * Carries mail between the sessions of machines through the database, in order and at most once.
+ * Mail to this machine's own session does not go through the database. Several times a second, the
+ * same query also polls which sessions are alive and which buses need attention; the members of
+ * this struct call such a poll a `look`. HwCoordinator embeds it.
  */
 typedef struct
 {
   HwMachine *machine; /* borrowed */
   GQueue outgoing;    /* HwMail (owned) */
-  GQueue incoming;    /* likewise; the cluster empties it */
+  GQueue incoming;    /* HwMail (owned); the coordinator delivers it */
   GHashTable *news;   /* owned: the set of notifications to send */
-  gboolean has_mail;  /* in the database */
+  gboolean has_mail;  /* mail for this session waits in the database */
   gint64 next_look_us;
   guint64 n_looks;
-  GHashTable *alive; /* owned: the set of sessions at the last look */
+  GHashTable *alive; /* owned: the set of sessions that were alive at the last poll */
 } HwMailbox;
 
 void hw_mailbox_init (HwMailbox *self, HwMachine *machine);
@@ -71,16 +75,18 @@ void hw_mailbox_clear (HwMailbox *self);
 /* Drops all mail, because the session has ended. */
 void hw_mailbox_reset (HwMailbox *self);
 
-/* @mail: all is borrowed but the claim, and the body may be floating or NULL. */
+/* Queues a copy of @mail, or drops it if there is no session. This takes over the claim, and only
+ * borrows the other members. The body may be floating or NULL. */
 void hw_mailbox_send (HwMailbox *self, HwMail mail);
-/* Has the other machines fetch the row of the bus @name. NULL has all look at the inboxes. */
+/* Notifies the other machines that they should fetch the state of the bus @name again. If @name is
+ * NULL, all machines poll the inboxes at once instead. */
 void hw_mailbox_announce (HwMailbox *self, const char *name);
 /* Returns: whether the notification @text was for the mailbox. */
 gboolean hw_mailbox_hear (HwMailbox *self, const char *text);
 
 /* Returns: (transfer full) (nullable). */
 HwQuery *hw_mailbox_ask (HwMailbox *self);
-/* Returns: whether `alive` is new. */
+/* Returns: whether the query has polled the sessions, so that `alive` was refreshed. */
 gboolean hw_mailbox_take_answer (HwMailbox *self, const PGresult *result);
 
 G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwMail, hw_mail_free)

@@ -15,12 +15,15 @@
 
 #define FULL_RETRY_MS 500
 
-/* An append that has to wait for the leader is repeated at this interval, and for this long. */
+/* If the leader is too far behind for the database to accept an append, the append is repeated at
+ * this interval, and refused after this time. */
 #define BEHIND_PAUSE_US (20 * 1000)
 #define BEHIND_US       (15 * G_USEC_PER_SEC)
 
 /* --- Batches ---------------------------------------------------------------------------------- */
 
+/* Whether @append publishes a scheduled event or a row of the inbox. Such an append carries the
+ * term of the leader, and the database accepts it only during that term. */
 static gboolean
 is_fenced (const HwAppend *append)
 {
@@ -317,7 +320,8 @@ hw_member_answer_known_keys (HwMember *self, const PGresult *result)
       HwBatch *batch = entry->batch;
 
       batch->is_repetition = find_key (result, "repeated", place, &batch->first_id);
-      /* As on one machine, a due event goes without a key that is taken. */
+      /* As on a single machine, a due event whose key is already taken is published without the
+       * key. */
       if (batch->schedule.is_due && find_key (result, "reused", place, &(guint64){ 0 }))
         hw_keys_release (batch);
       else if (find_key (result, "reused", place, &batch->first_id))

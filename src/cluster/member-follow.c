@@ -71,7 +71,8 @@ hw_member_refresh (HwMember *self)
 gboolean
 hw_member_has_caught_up (HwMember *self, guint64 refresh)
 {
-  /* The goal moves only when it is reached, or a busy bus would never reach it. */
+  /* The awaited id advances only once the bus has reached it. If it followed every answer, a busy
+   * bus might never catch up. */
   while (self->log->last_id >= self->awaited_id && self->reached_ask < self->known_ask)
     {
       self->reached_ask = self->awaited_ask;

@@ -10,7 +10,8 @@ G_BEGIN_DECLS
 /* An append takes no further batch once its events weigh so much. */
 #define HW_APPEND_BYTES (1024 * 1024)
 
-/* Follows the options of a bus in the database. Versions before 0.6 ignore it. */
+/* In the database, this word and the origin id follow the options of a bus. Versions before 0.6
+ * ignore it. */
 #define HW_ORIGIN_WORD " origin="
 
 /* The row of kind `bus` in an answer. */
@@ -39,21 +40,24 @@ hw_leader_row_clear (HwLeaderRow *row)
 
 /* Fills @append, which is empty. FALSE: no batch waits. */
 gboolean hw_member_take_batches (HwMember *self, HwAppend *append);
+/* Refuses all batches of this bus, whether they were sent or are still queued. */
 void hw_member_refuse_all (HwMember *self, const GError *error);
 /* The database works, but takes no events of this bus for now. */
 void hw_member_pause_bus (HwMember *self, const char *cause);
-/* @events: those of @rows. */
+/* Builds the query that appends @rows and @records. @events: the events in @rows. */
 HwQuery *hw_member_ask_append (HwMember *self,
                                guint64 n,
                                const GArray *rows,
                                const GPtrArray *events,
                                HwRecords *records,
                                const char *new_state);
+/* Builds the query that appends the batches of `sent`. */
 HwQuery *hw_member_ask_publish (HwMember *self);
 /* Hands the accepted batches to the bus, once it has all events in front of them. */
 void hw_member_publish_sent (HwMember *self);
-/* The database has taken nothing, because it knew a key, the term is over, or the bus is full or
- * not open. The batches that this does not answer make one new append with those of `next`. */
+/* Handles an append that the database has rejected as a whole, because it knew an idempotency key,
+ * the term is over, or the bus is full or not open. Answers the batches that this affects, and
+ * joins the others with those of `next` into one new append. */
 void hw_member_answer_known_keys (HwMember *self, const PGresult *result);
 /* If the database has added no row, the batches stay, and the next query is a whole append. */
 void hw_member_take_extension (HwMember *self, const PGresult *result);

@@ -20,8 +20,9 @@ static const char find_schema[] =
   " THEN 'foreign' WHEN bool_or (c.relname = 'revision') THEN 'numbered' ELSE 'unnumbered' END"
   " FROM pg_namespace n JOIN pg_class c ON c.relnamespace = n.oid WHERE n.nspname = 'headway'";
 
-/* Gives the revision of the tables if the schema is behind, and otherwise 0. The functions of a
- * later version are never replaced with these. */
+/* Selects the revision of the tables if the schema needs an update, and otherwise 0. A schema in
+ * which either number is higher than ours is left alone, so that the functions of a later version
+ * are never replaced with older ones. */
 static const char find_old_revision[] =
   "SELECT CASE WHEN tables <= " TABLES " AND functions <= " FUNCTIONS
   " AND (tables, functions) <> (" TABLES ", " FUNCTIONS ") THEN tables ELSE 0 END"
@@ -42,9 +43,10 @@ check_protocol (HwSession *session, GError **error)
   return FALSE;
 }
 
-/* The revisions before 7 serve everything but jobs, although revision 5 insists on two servers. So
- * a user who may only use the schema need not wait for the administrator. @revision: 0 if it is
- * missing. */
+/* Runs schema.sql if @may_change is set. If an existing schema cannot be updated, the session goes
+ * on with its old revision, so a user who may not change the schema need not wait for the
+ * administrator. The revisions before 7 support everything except jobs, but revision 5 requires two
+ * servers. @revision: of the schema; 0 if it is missing. */
 static gboolean
 run_script (HwSession *session, gboolean may_change, guint revision, GError **error)
 {

@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* There are two proofs that a client has a server process of its own. It gets a notification while
- * it is idle. Or the pool is full, and its queries overtake that of a client who waits, although a
- * pooler serves waiting clients in turn. */
+/* Either of two observations proves that a client has a server process of its own:
+ *
+ * 1. It receives a notification while it is idle.
+ *
+ * 2. The pool is full, and its queries overtake the query of a second client. A pooler in
+ * transaction mode would serve the waiting client first. */
 #include "config.h"
 
 #include "cluster/pooler.h"
@@ -37,7 +40,7 @@ await_answer (PGconn *connection)
   return !PQisBusy (connection) || PQstatus (connection) != CONNECTION_OK;
 }
 
-/* Takes all notifications that have come. */
+/* Consumes all pending notifications. Returns: whether one of them has @payload. */
 static gboolean
 has_notification (PGconn *connection, const char *payload)
 {
@@ -81,7 +84,8 @@ hears_while_idle (HwSession *session, HwSession *other, GError **error)
   while (notified != NULL && !has_heard && await_input (session->connection, until_us))
     has_heard = has_notification (session->connection, payload);
   has_heard |= has_notification (session->connection, payload);
-  /* In transaction mode, it may take several tries to meet the same process again. */
+  /* UNLISTEN has to reach the server process that is listening. In transaction mode, that may take
+   * several tries. */
   for (guint i = 0; i < UNLISTEN_TRIES && listener != 0 && pid != listener && pid != 0; i++)
     pid = ask_pid (session, "UNLISTEN headway_probe;" SELECT_PID, notified != NULL ? error : NULL);
   has_notification (session->connection, payload);

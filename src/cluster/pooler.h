@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Detects a connection pooler in transaction mode, which headwayd cannot work with. */
 #pragma once
 
 #include "cluster/session.h"

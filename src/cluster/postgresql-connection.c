@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* Keeps the connection to the database for as long as it is needed, reconnects, and refuses what
- * has waited too long for that. */
+/* Keeps the connection to the database open for as long as it is needed, reconnects after a
+ * failure, and refuses the publishes that have waited too long for the database. */
 #include "config.h"
 
 #include "cluster/postgresql-private.h"
@@ -40,7 +40,8 @@ hw_cluster_set_trouble (HwCluster *self, const char *cause)
 {
   if (cause != NULL)
     hw_lookups_release (&self->lookups, NULL);
-  /* The check of local buses is not worth a warning. */
+  /* Without cluster buses, the connection serves only lookups and the check of local bus names.
+   * Their failure is not worth a warning. */
   if (cause != NULL && self->machine.members.length == 0)
     {
       self->must_check = FALSE;
@@ -157,8 +158,8 @@ hw_cluster_remove_gone (HwCluster *self)
       if (g_hash_table_lookup (self->machine.by_name, member->log->name) == member)
         g_hash_table_remove (self->machine.by_name, member->log->name);
       g_queue_delete_link (&self->machine.members, at);
-      /* This machine has left a bus that it could not close, and that others must be able to lead.
-       */
+      /* This machine has left a bus that it could not close, and the database still names it as the
+       * leader. End the session, so that another machine can take over. */
       if (member->row.session != NULL &&
           g_strcmp0 (member->row.session, self->machine.session) == 0)
         hw_coordinator_end_session (&self->coordinator);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* The parts of HwCluster. postgresql.c is the HwStore. It calls the parts below, each of which
- * calls only those before it. */
+/* The state of HwCluster, and the functions that its source files share. postgresql.c implements
+ * HwStore and calls the parts below. Each part calls only the parts listed before it. */
 #pragma once
 
 #include "cluster/coordinator.h"
@@ -38,11 +38,12 @@ struct _HwCluster
   guint n_pending;
   gboolean has_read;     /* the last query on this connection was a read */
   gboolean must_ask_all; /* also the members that are not active */
+  /* Counts the calls of ask_members() while `must_ask_all` is set. */
   guint n_choices;
-  gboolean has_exchanged;  /* likewise */
-  gboolean has_new_schema; /* the administrator has migrated it, so the next connection can lead */
+  gboolean has_exchanged;  /* the last query was that of the mailbox */
+  gboolean has_new_schema; /* the schema has been migrated, so reconnect to use it */
   gint64 trouble_us;       /* when the database went away */
-  gint64 wanted_us;        /* the same, or when a client last asked for it since */
+  gint64 wanted_us;        /* the same, or when a client has last needed it since then */
   gint64 lost_us;          /* when the last connection or attempt failed */
   gint64 backoff_us;
   gint64 next_look_us;
@@ -51,7 +52,7 @@ struct _HwCluster
   gint64 next_save_us;
   guint tick_id;
   guint check_id;
-  gboolean must_check;  /* whether a local bus has the name of a cluster bus */
+  gboolean must_check;  /* the local buses must be checked for names of cluster buses */
   GHashTable *suspects; /* owned: the names of the buses that may have a `conflict` */
   char *node;           /* owned, nullable: the setting cluster-node */
 };
@@ -77,6 +78,8 @@ hw_cluster_find_member (HwCluster *self, const HwLog *log)
 /* @cause: (nullable): NULL if the database is there. */
 void hw_cluster_set_trouble (HwCluster *self, const char *cause);
 void hw_cluster_on_connected (gpointer data);
+/* Like hw_cluster_set_trouble(), and also fails the creations and moves of buses that are in
+ * progress. */
 void hw_cluster_interrupt (HwCluster *self, const char *cause);
 void hw_cluster_on_lost (gpointer data, const GError *cause);
 void hw_cluster_disconnect (HwCluster *self);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* Chooses the next query for the one connection, and passes each answer to whoever has asked. */
+/* Chooses the next query for the main connection, and passes each answer to the part that has
+ * asked. */
 #include "config.h"
 
 #include "cluster/postgresql-private.h"
@@ -13,7 +14,8 @@
 
 /* --- The next query --------------------------------------------------------------------------- */
 
-/* Unlike hw_polled_set_due(), this postpones no turn that is due. */
+/* Schedules the next turn for @at_us. Unlike hw_polled_set_due(), this never postpones a turn that
+ * is already due. */
 static void
 wake_at (HwCluster *self, gint64 at_us)
 {
@@ -54,6 +56,8 @@ ask_read (HwCluster *self)
   return query;
 }
 
+/* Returns: (transfer full) (nullable): the first query that any member has, in round-robin order.
+ * Members that were not active recently are skipped unless @asks_all is set. */
 static HwQuery *
 ask_some (HwCluster *self, gboolean asks_all, HwMember **asker)
 {
@@ -80,8 +84,9 @@ ask_some (HwCluster *self, gboolean asks_all, HwMember **asker)
   return NULL;
 }
 
-/* Idle buses cost the busy ones little time, and are taken over after those that callers wait for.
- */
+/* Idle members are asked on every fourth call at most, or when no active member has a query. So
+ * they take little time from busy buses, and after a failover the buses that callers wait for are
+ * taken over first. */
 static HwQuery *
 ask_members (HwCluster *self, HwMember **asker)
 {
@@ -90,14 +95,17 @@ ask_members (HwCluster *self, HwMember **asker)
   return query == NULL && self->must_ask_all ? ask_some (self, TRUE, asker) : query;
 }
 
-/* A look writes, so a machine that is connected only for lookups does without it. */
+/* Returns: when the next HW_QUERY_LOOK is due. That query also applies retention, so it writes to
+ * the database. A machine that is connected only to look up bus names should only read, and never
+ * sends it. */
 static gint64
 get_look_us (const HwCluster *self)
 {
   return self->machine.members.length > 0 || self->must_check ? self->next_look_us : G_MAXINT64;
 }
 
-/* When a query is due that no event announces. Later ones are left to the next tick. */
+/* Returns: when the next periodic query is due, but at most HW_CLUSTER_LOOK_US from now. Nothing
+ * else would wake the cluster for these queries before the next tick. */
 static gint64
 get_due_us (const HwCluster *self)
 {
@@ -108,8 +116,8 @@ get_due_us (const HwCluster *self)
   return MIN (due_us, g_get_monotonic_time () + HW_CLUSTER_LOOK_US);
 }
 
-/* Mail, reads and members take turns, so that far replays hold up no publisher.
- * @asker: (out) (transfer full): set if the query is a member's. */
+/* Mail, reads and members take turns, so that a long replay does not hold up publishers. @asker:
+ * (out) (transfer full): set if the query is for a member. */
 static HwQuery *
 choose_query (HwCluster *self, HwMember **asker)
 {
@@ -259,7 +267,8 @@ take_search (HwCluster *self, const PGresult *result)
     g_clear_pointer (&read->keys, g_bytes_unref);
 }
 
-/* @is_split: whether the cluster has a bus @name. Returns: whether to check that name again. */
+/* Updates the `conflict` of the local bus @name. @is_split: whether the cluster also has a bus of
+ * that name. Returns: whether the name has to be checked again next time. */
 static gboolean
 check_local_bus (HwCluster *self, const char *name, gboolean is_split)
 {
@@ -280,7 +289,8 @@ check_local_bus (HwCluster *self, const char *name, gboolean is_split)
   return is_split;
 }
 
-/* Each new local bus causes a look, so this must not visit all local buses. */
+/* Finds the local buses that have the name of a cluster bus. This runs whenever a local bus is
+ * created, so it visits only `suspects` and the buses of the cluster, and not all local buses. */
 static void
 check_local_buses (HwCluster *self, const PGresult *result)
 {
@@ -309,13 +319,16 @@ take_look (HwCluster *self, const PGresult *result)
   for (HwAnswer at = { result, "bus" }; hw_answer_next (&at);)
     {
       const HwLeader *leader = hw_machine_find_leader (&self->machine, at.text);
-      /* The database keeps what keep-seconds has passed until the leader knows of that. */
+      /* keep-seconds may have advanced the first id without any new event. The database keeps the
+       * expired rows until the leader has learned of that and releases them, so make the leader
+       * fetch the state of the bus. */
       gboolean is_stale =
         leader != NULL && leader->term != NULL && leader->member->log->first_id < at.number;
 
       hear (self, at.text, is_stale ? G_MAXUINT64 : at.id);
     }
-  /* The schema of version 0.3 answers without a number. */
+  /* The schema of version 0.3 does not report its revision here, which is
+   * HW_SCHEMA_REVISION_JOBS. */
   self->has_new_schema = self->machine.revision < HW_SCHEMA_REVISION && hw_answer_next (&schema) &&
                          MAX (schema.id, HW_SCHEMA_REVISION_JOBS) > self->machine.revision;
   if (hw_answer_has (result, "more"))

@@ -10,7 +10,7 @@
 /* Requests that one bus serves in a turn of the main loop. */
 #define TURN_REQUESTS 64
 
-/* An account whose replies on their way have this size gets no further list. */
+/* Once the unsent replies to an account have this size, its requests for lists are refused. */
 #define REPLIES_MAX (4 * HW_REPLY_BYTES)
 
 typedef struct
@@ -26,7 +26,7 @@ typedef struct
   guint64 lookup;  /* see hw_key_lookup_add(); 0: it need not wait for its key */
   HwReplyTo reply_to;
   HwBarrier barrier;
-  GVariant *denial; /* owned, nullable: `reply` with jobs left, while that is being confirmed */
+  GVariant *denial; /* owned, nullable: sent instead of `reply` if jobs turn out to be left */
   HwMailKind reply_kind;
   GVariant *reply; /* owned, nullable */
   HwClaim claim;   /* of `reply` */
@@ -113,8 +113,9 @@ on_committed (const GError *error, gpointer user_data)
   request_free (self);
 }
 
-/* Even a reply that has changed nothing may show what another request has, or come from a leader
- * that is none any more. @body: (transfer floating). */
+/* Sends the reply after the next commit. Even a request that has changed nothing has to wait: its
+ * reply may show uncommitted changes of other requests, and only a commit proves that this machine
+ * is still the leader. @body: (transfer floating). */
 static void
 reply (Request *self, HwMailKind kind, GVariant *body)
 {
@@ -140,6 +141,8 @@ on_confirmed (gboolean is_empty, gpointer user_data)
   reply (self, HW_MAIL_REPLY, is_empty ? claim : self->denial);
 }
 
+/* Holds back a reply which says that no job is left, until the barrier has checked that. @result is
+ * valid only during this call, so the replies for both outcomes are serialized now. */
 static void
 confirm (Request *self, HwReply result)
 {
@@ -187,7 +190,8 @@ on_scheduled (HwBatch *batch, const GError *error, gpointer self)
 static void
 cancel (Request *self)
 {
-  /* In any other case nobody waits for the reply. */
+  /* The message fits the only case in which a caller still waits for the reply to a cancelled long
+   * poll: its machine is stopping. */
   g_autoptr (GError) error =
                g_error_new_literal (HW_ERROR, HW_ERROR_UNAVAILABLE, "headwayd is stopping");
 
@@ -214,11 +218,12 @@ parse_batch (Request *self, GVariant *value)
 
   self->batch = hw_batch_new (1, on_scheduled, self);
   self->batch->cluster.delivery = self->mail->number;
-  /* The event is a second copy of the mail. */
+  /* The batch holds a second copy of the data in the mail, so the size is charged again. */
   charge (self, self->mail->body);
   if (!hw_scheduled_batch_deserialize (self->batch, value, member->machine->engine->principals,
                                        &self->error) ||
-      /* The sender may be of a later version, which knows further expressions. */
+      /* The sender may be a later version that accepts cron expressions which this one does not, so
+       * the expression is checked again. */
       (self->batch->schedule.cron != NULL &&
        (!hw_schedule_check (self->batch, hw_clock_now (), &self->error) ||
         !hw_machine_check_calendars (member->machine, &self->error))) ||
@@ -229,7 +234,7 @@ parse_batch (Request *self, GVariant *value)
   hw_member_wake (member);
 }
 
-/* For mail that has no reply. */
+/* Handles the kinds of mail that get no reply, and frees @self. */
 static void
 take_notice (Request *self, HwBus *bus)
 {
@@ -301,7 +306,9 @@ serve (Request *self)
     }
 }
 
-/* Whether the answer may depend on an event that another machine has just accepted. */
+/* Whether the answer may depend on an event that another machine has just accepted, so that this
+ * machine has to catch up with the log first. A take need not wait if the group already has more
+ * jobs than it asks for. */
 static gboolean
 needs_whole_log (const Request *self)
 {
@@ -335,7 +342,7 @@ parse (Request *self)
                                          "the leader of the bus does not know this request");
       return;
     }
-  /* The strings of the request are borrowed from the bytes. */
+  /* Serialize the body now, because the strings of the request will point into its bytes. */
   g_variant_get_data (mail->body);
   caller = g_variant_get_child_value (mail->body, 0);
   request = g_variant_get_child_value (mail->body, 1);
@@ -356,7 +363,8 @@ parse (Request *self)
     }
 }
 
-/* A leader that stops still takes back the jobs that it could not deliver. */
+/* Whether @leader, (nullable), holds the term that @mail is for, and can serve it. While headwayd
+ * stops, it serves only recalls, so that jobs that have reached no worker are still taken back. */
 static gboolean
 has_term (const HwLeader *leader, const HwMail *mail)
 {

@@ -1,4 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* A connection to PostgreSQL while it is being set up: blocking queries on it, and the errors of
+ * libpq as GError. */
 #pragma once
 
 #include <glib.h>
@@ -26,8 +28,8 @@ typedef struct
 void hw_session_free (HwSession *self);
 
 /* Runs @sql and blocks. Returns: (transfer full) (nullable): the first value that it selects, or
- * "". An error is NOT_AUTHORIZED if the user lacks a privilege, BUSY if the migration has given
- * way, else UNAVAILABLE. */
+ * "". The error is NOT_AUTHORIZED if the user lacks a privilege, BUSY if the migration was
+ * abandoned because the schema is in use, and otherwise UNAVAILABLE. */
 char *hw_session_ask (HwSession *self, const char *sql, GError **error);
 
 /* Makes one line of a message of libpq. (transfer full) */

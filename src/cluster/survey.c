@@ -8,7 +8,8 @@
 
 #define INTERVAL_US (G_USEC_PER_SEC / 2)
 
-/* Each costs the leader a few statements, so a machine with many buses asks for each less often. */
+/* Each request costs the leader a few statements, so their number per tick is limited. A machine
+ * with many buses therefore asks about each one less often. */
 #define SURVEYS_PER_TICK 8
 #define TICK_US          (200 * G_TIME_SPAN_MILLISECOND)
 

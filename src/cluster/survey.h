@@ -5,8 +5,9 @@
 
 G_BEGIN_DECLS
 
-/* While somebody reads the statistics, keeps `led_groups` up to date in the logs of the buses that
- * other machines lead. Call this several times a second. */
+/* Periodically asks the leaders on other machines for the state of their groups, and stores it in
+ * `led_groups` of each log. It does so only while somebody reads the statistics. Call this several
+ * times a second. */
 void hw_survey_tick (HwMachine *machine);
 
 G_END_DECLS

@@ -106,7 +106,7 @@ hw_topics_encode_patterns (GBytes *keys)
   return array;
 }
 
-/* @own: scratch space. */
+/* Whether @topic has one of @keys. @own: scratch space for the keys of @topic. */
 static gboolean
 has_key (const char *topic, GBytes *keys, GArray *own)
 {
@@ -121,7 +121,8 @@ has_key (const char *topic, GBytes *keys, GArray *own)
   return FALSE;
 }
 
-/* Appends the event number @index of @row and the @count - 1 after it. Returns: @length. */
+/* Appends a row with @count events of @row, from the one at @index on. @lines has their text.
+ * Returns: @length. */
 static gsize
 add_part (GArray *rows, const HwRow *row, gsize index, gsize count, const char *lines, gsize length)
 {
