@@ -12,11 +12,12 @@
 #define BLANKS   " \t\n\r\f\v"
 
 #define DAY_S ((gint64) 24 * 60 * 60)
-/* No clock has ever been set by more than this. */
+/* No time zone has ever moved its clocks by more than this at once. */
 #define SHIFT_S (2 * DAY_S)
 /* The Julian day of GDate for 1 January 1970. */
 #define EPOCH_DAY 719163
-/* 29 February takes this long at most to fall on the same day of the week again. */
+/* The search for a match gives up after this many months. The longest possible wait is for 29
+ * February to fall on the same day of the week again. */
 #define MONTHS_MAX (41 * 12)
 #define NEVER      G_MAXINT64
 
@@ -30,7 +31,7 @@ typedef struct
   guint minimum;
   guint maximum;
   const char *const *words; /* nullable: the names of the values from the minimum on */
-  const char *others;       /* what it accepts besides numbers */
+  const char *others;       /* what the field accepts besides numbers, for error messages */
 } Field;
 
 static const char *const months[] = { "january",  "february", "march",  "april",     "may",
@@ -191,8 +192,8 @@ find_minute (const HwCron *self, int minute)
   return -1;
 }
 
-/* Returns: the first match after @after_s, or NEVER. Both count the seconds of a clock that has no
- * zone. */
+/* Returns: the first match after @after_s, or NEVER. Both are local times, as seconds since 1970 on
+ * a wall clock, without regard to any time zone. */
 static gint64
 find_local (const HwCron *self, gint64 after_s)
 {
@@ -263,8 +264,9 @@ get_offset_s (GTimeZone *zone, gint64 time_s)
                                  g_time_zone_find_interval (zone, G_TIME_TYPE_UNIVERSAL, time_s));
 }
 
-/* Returns: the first time after @from_s, and up to @to_s, at which the clock is set; or NEVER.
- * GTimeZone numbers its intervals in their order, but does not tell where they begin. */
+/* Returns: the first time after @from_s, and up to @to_s, at which @zone moves its clocks; or
+ * NEVER. GTimeZone numbers its intervals in order but does not tell where they begin, so this uses
+ * bisection. */
 static gint64
 find_transition (GTimeZone *zone, gint64 from_s, gint64 to_s)
 {
@@ -284,8 +286,10 @@ find_transition (GTimeZone *zone, gint64 from_s, gint64 to_s)
   return to_s;
 }
 
-/* A fixed time is due when the clock first reaches or passes it, so it does not come again in a
- * repeated hour. Any other expression starts afresh whenever the clock is set. */
+/* There are two rules for a change of the clocks, such as daylight saving time. An expression with
+ * a fixed time of day is due when the wall clock first reaches or passes that time. So it is due
+ * once even if that time is skipped or repeated. An expression with `follows_clock` is matched anew
+ * against the wall clock after each change, so it also runs in a repeated hour. */
 gint64
 hw_cron_get_next_ms (const HwCron *self, GTimeZone *zone, gint64 after_ms)
 {
@@ -304,7 +308,8 @@ hw_cron_get_next_ms (const HwCron *self, GTimeZone *zone, gint64 after_ms)
       change_s = find_transition (zone, time_s, MIN (next_s, time_s + SHIFT_S));
       if (change_s == NEVER && next_s <= time_s + SHIFT_S)
         return MAX (next_s, time_s) * 1000;
-      /* Only the changes near either end of a long wait matter. */
+      /* During a long wait, only the clock changes near its beginning and its end matter, so the
+       * middle is skipped. */
       time_s = change_s != NEVER ? change_s : MAX (next_s - SHIFT_S, time_s + SHIFT_S / 2);
       if (change_s != NEVER && self->follows_clock)
         local_s = find_local (self, time_s + get_offset_s (zone, time_s) - 1);

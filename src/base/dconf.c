@@ -5,7 +5,8 @@
 
 #include <string.h>
 
-/* An emission hook runs before the default handler, which reads the property. */
+/* An emission hook runs before the default handler of `closed`, which raises SIGTERM if the
+ * property is still set. */
 static gboolean
 on_closed (GSignalInvocationHint *hint, guint n_values, const GValue *values, gpointer user_data)
 {

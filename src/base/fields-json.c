@@ -25,7 +25,8 @@ static const char *const type_names[] = {
 
 /* --- From JSON to a GVariant ----------------------------------------------------------------- */
 
-/* These return (transfer floating) (nullable): NULL if @json has another type. */
+/* The read_*() functions that return a GVariant return (transfer floating) (nullable): NULL if
+ * @json has the wrong type. */
 
 static GVariant *read_value (const HwField *field, const HwJson *json);
 
@@ -95,7 +96,8 @@ read_object (const HwField *fields, const HwJson *json, gboolean is_tuple)
   return read_members (fields, json, is_tuple, &members) ? g_variant_builder_end (&members) : NULL;
 }
 
-/* Only the size of the body limits their number, so they do not get a variant each. */
+/* Only the size of the body limits the number of ids, so they go into one fixed array instead of a
+ * GVariant each. */
 static GVariant *
 read_ids (const HwJson *json)
 {
@@ -116,7 +118,8 @@ read_ids (const HwJson *json)
   return g_variant_new_fixed_array (G_VARIANT_TYPE_UINT64, ids->data, ids->len, sizeof id);
 }
 
-/* Stops after one entry too many, because the caller may not even have the permission. */
+/* Stops one entry beyond the maximum, which is enough for the range check to fail. Permissions have
+ * not been checked yet, so a caller must not be able to cause more work than that. */
 static GVariant *
 read_map (const HwField *field, const HwJson *json)
 {
@@ -260,8 +263,9 @@ refuse_unknown (const HwField *fields, const HwJson *name, GError **error)
   refuse_with_members (fields, problem, error);
 }
 
-/* Each job has a receipt in such a list, so it gets one allocation and no variants. Its length is
- * checked first, because the caller may not even have the permission. */
+/* Parses a list of strings into a single allocation, without GVariants. This is a hot path, because
+ * such a list has a receipt for each job. The length is checked first, since the permissions of the
+ * caller have not been checked yet. */
 static gboolean
 parse_strings (const HwField *field, const HwJson *array, gpointer values, GError **error)
 {
@@ -298,14 +302,16 @@ parse_member (
   guint64 number;
 
   g_assert (field->type < G_N_ELEMENTS (type_names));
-  /* The error has the range even if the number is too large for its type. */
+  /* Check the range before the conversion, so that a number beyond 32 bits also gets an error that
+   * states the range. */
   if (field->type == HW_FIELD_UINT32 && hw_json_get_uint (json, G_MAXUINT64, &number) &&
       !hw_field_check_range (field, name, number, error))
     return FALSE;
   if (field->type == HW_FIELD_STRV && json->type == HW_JSON_ARRAY)
     return parse_strings (field, json, values, error);
   value = read_value (field, json);
-  /* This is none of the words, so the error lists them. */
+  /* A value that is not a string is passed on as its JSON text. That matches none of the words, so
+   * the caller gets the error that lists them. */
   if (value == NULL && field->type == HW_FIELD_WORD)
     value = g_variant_new_take_string (g_strndup (json->text, json->length));
   if (value == NULL)
@@ -398,7 +404,7 @@ hw_field_parse_text (const HwField *self, const char *name, const char *text, GE
 
 /* --- From a struct to JSON ------------------------------------------------------------------- */
 
-/* Starts a member or an element. */
+/* Appends the comma before a member or an element, unless it is the first. Returns: @json. */
 static GString *
 separate (GString *json)
 {
@@ -525,7 +531,8 @@ hw_fields_append_json (GString *json,
 
 /* --- From a GVariant to JSON ----------------------------------------------------------------- */
 
-/* A type that no field has becomes `null`, which headwayd refuses with the name of the option. */
+/* A value of a type that no field has becomes `null`. headwayd then refuses it with an error that
+ * names the option. */
 static void
 append_variant (GString *json, GVariant *value)
 {
@@ -568,7 +575,8 @@ void
 hw_dict_append_json (GString *json, const HwField *fields, GVariant *dict, gboolean is_request)
 {
   g_string_append_c (json, '{');
-  /* A format string that borrows the key would serialize the whole dictionary first. */
+  /* The entries are unpacked by hand, because a format string that borrows the key would serialize
+   * the whole dictionary first. */
   for (gsize i = 0, n = g_variant_n_children (dict); i < n; i++)
     {
       g_autoptr (GVariant) entry = g_variant_get_child_value (dict, i);

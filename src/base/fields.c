@@ -158,7 +158,7 @@ hw_field_refuse_integer (const HwField *self, const char *name, const char *text
   gsize length = strlen (quoted);
   int n_added_quotes = *text == '"' ? 0 : 1; /* at each end */
 
-  /* A JSON string has brought its own closing quote. */
+  /* The text of a JSON string ends with its own quote, so drop the one that was added. */
   if (*text == '"' && g_str_has_suffix (quoted, "\"\""))
     quoted[--length] = '\0';
   hw_set_error_with_limit (error, HW_ERROR_INVALID_OPTION, (gint64) self->maximum,
@@ -264,13 +264,13 @@ set_list (const HwField *self, const char *name, GVariant *list, gpointer values
   return TRUE;
 }
 
-/* Takes an integer of another type than that of the field. Tools such as gdbus give a bare number
- * the type int32. */
+/* Accepts an integer whose type differs from that of the field, because tools such as gdbus give a
+ * bare number the type int32. */
 static gboolean
 convert_integer (
   const HwField *self, const char *name, GVariant *value, gpointer values, GError **error)
 {
-  /* A byte is printed in hexadecimal. */
+  /* g_variant_print() writes a byte in hexadecimal, so the text is parsed with base 0. */
   g_autofree char *text = g_variant_print (value, FALSE);
   guint64 magnitude = g_ascii_strtoull (text + (*text == '-' ? 1 : 0), NULL, 0);
 

@@ -34,8 +34,9 @@ typedef enum
 typedef enum
 {
   HW_FIELD_REQUIRED = 1 << 0,
-  /* JSON refuses an empty list or string. On D-Bus it stands for the default, such as all topics,
-   * but in JSON it is more likely an unset variable or the topics of a user who may read none. */
+  /* In JSON, an empty list or string is refused. On D-Bus it stands for the default, such as all
+   * topics. In JSON it more likely comes from an unset variable, or is the list of topics of a user
+   * who may read none. */
   HW_FIELD_NOT_EMPTY = 1 << 1,
   /* JSON may lack the member, which then has its default. */
   HW_FIELD_OPTIONAL = 1 << 2,
@@ -43,10 +44,11 @@ typedef enum
   HW_FIELD_NO_JSON = 1 << 4,
   /* The value of this field is the whole JSON text. */
   HW_FIELD_WHOLE_BODY = 1 << 5,
-  /* If the object exists already, a different value is refused, or ignored. */
+  /* If the object already exists, a different value is refused (IMMUTABLE) or ignored
+   * (CREATE_ONLY). */
   HW_FIELD_IMMUTABLE = 1 << 6,
   HW_FIELD_CREATE_ONLY = 1 << 7,
-  /* A dictionary, like JSON, lacks the member if it has its default. */
+  /* The member is left out if it has its default, in a D-Bus dictionary as well as in JSON. */
   HW_FIELD_SPARSE = 1 << 8 | HW_FIELD_OMIT_DEFAULT,
   /* A string that is NULL is `null` in JSON, and missing from a dictionary. */
   HW_FIELD_NULLABLE = 1 << 9,
@@ -114,7 +116,7 @@ void hw_fields_clear (const HwField *fields, gpointer values);
 /* These two work on numbers, booleans, words and times, and check nothing. */
 guint64 hw_field_get_number (const HwField *self, gconstpointer values);
 void hw_field_set_number (const HwField *self, gpointer values, guint64 number);
-/* Works on strings and events too. */
+/* Works on the same types, and also on strings and events. */
 gboolean hw_field_has_default (const HwField *self, gconstpointer values);
 /* Returns: (nullable). */
 const char *hw_field_get_string (const HwField *self, gconstpointer values);
@@ -125,7 +127,8 @@ const char *hw_field_get_string (const HwField *self, gconstpointer values);
  * what the caller has called the field. Strings are borrowed from the variant. */
 
 gboolean hw_field_check_range (const HwField *self, const char *name, guint64 n, GError **error);
-/* Refuses the JSON or other text @text for a field of the type HW_FIELD_INT32. */
+/* Sets the error for an invalid value of an HW_FIELD_INT32. @text: the value, as JSON or as plain
+ * text. Returns: FALSE. */
 gboolean hw_field_refuse_integer (const HwField *self,
                                   const char *name,
                                   const char *text,
@@ -166,7 +169,8 @@ void hw_field_append_signature (const HwField *self, const char *event_type, GSt
 void hw_fields_add_properties (const HwField *fields,
                                gconstpointer values,
                                GVariantBuilder *properties);
-/* Returns: (transfer floating): the `a{sv}` @properties with the keys of the fields. */
+/* Converts the `a{sv}` @properties into a dictionary with the keys of fields, so that `RetryMs`
+ * becomes `retry-ms`. Returns: (transfer floating). */
 GVariant *hw_dict_from_properties (GVariant *properties);
 
 G_END_DECLS

@@ -122,7 +122,7 @@ const HwField hw_group_fields[] = {
 
 static const HwField none[] = { { NULL } };
 
-/* HTTP tells a new group by the status 201. */
+/* `created` is not in the JSON, because HTTP reports a new group with the status 201. */
 static const HwField put_reply[] = {
   { "group", HW_FIELD_STRUCT, OUT (group), .fields = hw_group_fields },
   { "created", HW_FIELD_BOOLEAN, OUT (is_created), .flags = HW_FIELD_NO_JSON },
@@ -349,7 +349,8 @@ const char *const hw_job_status_names[] = {
   "waiting", "running", "retrying", "done", "failed", "cancelled", "unknown", NULL,
 };
 
-/* A URL repeats a parameter in the singular where JSON has a list. */
+/* The fields that select jobs. The arguments are their names in a URL, which repeats a parameter in
+ * the singular where JSON has a list. */
 #define SELECTOR(id, state, topic) \
   { "ids", HW_FIELD_IDS, IN (ids), 1, IDS_MAX, .json_name = (id) }, \
   { "group", HW_FIELD_STRING, IN (selected_group) }, \
@@ -539,7 +540,8 @@ hw_request_changes_selection (const HwRequest *self)
                                self->operation == HW_OPERATION_RETRY_JOBS);
 }
 
-/* A snapshot is "XMIN:XMAX:XIP,…": all from XMAX on, and those in the list, had not ended. */
+/* A snapshot of PostgreSQL has the form "XMIN:XMAX:XIP,…". The transactions from XMAX on, and those
+ * in the list, had not ended when it was taken. */
 gboolean
 hw_request_follows (const HwRequest *self, guint64 transaction)
 {

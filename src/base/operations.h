@@ -108,11 +108,11 @@ typedef struct
   HwGroupCounts counts;
   guint n_workers;
   const char *blocked; /* static: why no waiting job starts, or "" */
-  guint64 n_reports;   /* that wait */
+  guint64 n_reports;   /* the number of reports that wait to be published */
   guint64 n_dropped_reports;
   guint n_shared_queues;
   guint64 backlog_bytes; /* of all groups of the bus */
-  guint n_spare_jobs;    /* that the quota of its owner could hold as postponed or failed */
+  guint n_spare_jobs;    /* further postponed or failed jobs that its owner's quota allows */
 } HwGroupInfo;
 
 extern const HwField hw_group_option_fields[];
@@ -128,10 +128,10 @@ typedef enum
   HW_OPERATION_LIST_GROUPS,
   HW_OPERATION_DELETE_GROUP,
   HW_OPERATION_TAKE,
-  HW_OPERATION_ACK_WITH_RESULTS, /* serves the HTTP route of the next one too */
+  HW_OPERATION_ACK_WITH_RESULTS, /* also serves the HTTP route of ACK */
   HW_OPERATION_ACK,
   HW_OPERATION_NACK,
-  HW_OPERATION_HEARTBEAT, /* serves the HTTP route of the next one too */
+  HW_OPERATION_HEARTBEAT, /* also serves the HTTP route of EXTEND */
   HW_OPERATION_EXTEND,
   HW_OPERATION_LIST_FAILED,
   HW_OPERATION_RETRY_FAILED,
@@ -139,13 +139,14 @@ typedef enum
   HW_OPERATION_LIST_JOBS,
   HW_OPERATION_CANCEL_JOBS,
   HW_OPERATION_RETRY_JOBS,
-  HW_OPERATION_DESCRIBE_SCHEDULED, /* serves the HTTP route of the next two too */
+  HW_OPERATION_DESCRIBE_SCHEDULED, /* also serves the HTTP route of FIND and LIST */
   HW_OPERATION_FIND_SCHEDULED,
   HW_OPERATION_LIST_SCHEDULED,
   HW_OPERATION_CANCEL_SCHEDULED,
   HW_OPERATION_ADVANCE_SCHEDULED,
   HW_N_PUBLIC_OPERATIONS,
-  /* Only headwayd asks for this. It is answered when the waiting reports of the bus have left. */
+  /* This operation is internal to headwayd. It is answered once the waiting reports of the bus have
+   * been sent. */
   HW_OPERATION_SEND_REPORTS = HW_N_PUBLIC_OPERATIONS,
   HW_N_OPERATIONS
 } HwOperationId;
@@ -156,7 +157,7 @@ typedef enum
   HW_SCHEDULED_REFUSED,
 } HwScheduledState;
 
-/* By id. */
+/* The order of a list of jobs, by their ids. */
 typedef enum
 {
   HW_OLDEST_FIRST,
@@ -170,12 +171,13 @@ typedef struct
   HwOperationId operation;
   guint64 given; /* the set of fields that the caller has named */
   const char *group;
-  const char *connection; /* of a worker whose death the adapter will report */
+  const char *connection; /* the worker's connection, if the adapter will report its end */
   guint64 delivery;       /* not 0: names a take whose reply may get lost, see hw_group_recall() */
-  guint64 end_id;         /* not 0: the events from this id on are newer than the request */
-  guint64 last_row;       /* with that: so are the rows of an inbox after this one */
-  guint64 last_scheduled; /* the scheduled events after the one with this number, */
-  const char *snapshot;   /* and the rows that this snapshot of PostgreSQL does not show */
+  /* In a cluster, these four tell what is newer than the request and must not be affected. */
+  guint64 end_id;         /* the events from this id on; 0: unknown */
+  guint64 last_row;       /* the rows of the inbox after this one; set with `end_id` */
+  guint64 last_scheduled; /* the scheduled events after the one with this number */
+  const char *snapshot;   /* the rows that this snapshot of PostgreSQL does not show */
 
   const char *const *receipts;
   const char *worker;
@@ -221,7 +223,7 @@ typedef struct
   HwEvent *event;
 } HwLeasedJob;
 
-/* The first three are unfinished. The last two never leave the engine. */
+/* Jobs in the first three states are unfinished. The last two values are internal to the engine. */
 typedef enum
 {
   HW_STATUS_WAITING,
@@ -232,7 +234,7 @@ typedef enum
   HW_STATUS_CANCELLED,
   HW_STATUS_UNKNOWN,
   HW_STATUS_NONE, /* the event is not a job of the group */
-  HW_STATUS_OPEN, /* it depends on the event */
+  HW_STATUS_OPEN, /* undecided until the event has been read */
 } HwJobStatus;
 
 extern const char *const hw_job_status_names[];
@@ -318,7 +320,7 @@ typedef enum
 {
   HW_OPERATION_COMMITS = 1 << 0,    /* the reply waits for the disk */
   HW_OPERATION_LONG_POLL = 1 << 1,  /* the reply waits for news, until the caller leaves */
-  HW_OPERATION_SETTLES = 1 << 2,    /* it finishes work, so a stopping headwayd accepts it */
+  HW_OPERATION_SETTLES = 1 << 2,    /* it settles or extends jobs; accepted during a stop */
   HW_OPERATION_PROPERTIES = 1 << 3, /* on D-Bus, the reply is the properties of the group */
 } HwOperationFlags;
 
@@ -357,7 +359,7 @@ GVariant *hw_arguments_pack (const char *const *names,
                              const HwField *fields,
                              const char *group,
                              GVariant *dict);
-/* The reverse for a reply. Returns: (transfer floating): an `a{sv}`. */
+/* The reverse of hw_arguments_pack(), for a reply. Returns: (transfer floating): an `a{sv}`. */
 GVariant *hw_arguments_unpack (const char *const *names, GVariant *tuple);
 /* Returns: (transfer full): the signature of these arguments. */
 char *hw_arguments_dup_signature (const char *const *names, const HwField *fields);
@@ -365,8 +367,8 @@ char *hw_arguments_dup_signature (const char *const *names, const HwField *field
 /* Returns: (transfer floating): @dict with one more entry. Both arguments are (transfer floating).
  */
 GVariant *hw_dict_add (GVariant *dict, const char *key, GVariant *value);
-/* Adds the object path to each group in @reply, (transfer floating), if the operation has them on
- * D-Bus. Returns: (transfer full). */
+/* Adds the object path of each group to @reply, (transfer floating), if @operation returns such
+ * paths on D-Bus. Returns: (transfer full). */
 GVariant *hw_operation_add_paths (HwOperationId operation, const char *bus, GVariant *reply);
 
 /* Gives all fields their defaults. @group: (nullable). */
@@ -374,9 +376,11 @@ void hw_request_init (HwRequest *self, HwOperationId operation, const char *grou
 void hw_request_clear (HwRequest *self);
 /* Whether the caller has named the field @key. */
 gboolean hw_request_has (const HwRequest *self, const char *key);
-/* Whether it cancels or retries whatever matches, rather than what it names. */
+/* Whether @self cancels or retries whatever matches a selection, rather than jobs or events that it
+ * names. */
 gboolean hw_request_changes_selection (const HwRequest *self);
-/* Whether @transaction had committed when @self arrived. TRUE if that is not known. */
+/* Whether the database transaction @transaction had committed when @self arrived, according to its
+ * `snapshot`. Returns TRUE if it has no snapshot. */
 gboolean hw_request_follows (const HwRequest *self, guint64 transaction);
 
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (HwRequest, hw_request_clear)

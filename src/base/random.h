@@ -5,8 +5,8 @@
 
 G_BEGIN_DECLS
 
-/* Fills @bytes for use as a secret, which the predictable generator of GLib cannot. @length: at
- * most 256. */
+/* Fills @bytes with random bytes from the kernel. Unlike those of GLib's predictable generator,
+ * they are suitable for secrets. @length: at most 256. */
 void hw_random_fill (gpointer bytes, gsize length);
 
 G_END_DECLS

@@ -14,7 +14,8 @@ open_folder (const char *socket_path)
   return open (folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 }
 
-/* The locked byte stands for the address. Without one, the range is the whole file. */
+/* The offset of the locked byte is a hash of the address @message_bus. Without an address, the
+ * range is the whole file, so it conflicts with the lock of any headwayd. */
 static struct flock
 get_range (short type, const char *message_bus)
 {

@@ -1,17 +1,19 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* A headwayd that serves has a lock on the folder of its Unix socket. The command looks for that
- * instead of connecting, because a connection to a socket of systemd would start a headwayd. */
+/* Tells whether a headwayd is running without connecting to it. A running headwayd holds a lock on
+ * the folder of its Unix socket. The command checks for that lock, because connecting to a socket
+ * that systemd listens on would start headwayd. */
 #pragma once
 
 #include <glib.h>
 
 G_BEGIN_DECLS
 
-/* @message_bus: (nullable): the address of the one on which it has its name. Returns: a descriptor
- * that holds the lock until it is closed, or -1. */
+/* Takes the lock. @message_bus: (nullable): the address of the message bus on which headwayd owns
+ * its name. Returns: a descriptor that holds the lock until it is closed, or -1. */
 int hw_serving_mark (const char *socket_path, const char *message_bus);
 
-/* @message_bus: (nullable): the address that the mark must have. */
+/* Whether a headwayd holds the lock. @message_bus: (nullable): if given, only a headwayd on the
+ * message bus with that address counts. */
 gboolean hw_serving_is_marked (const char *socket_path, const char *message_bus);
 
 G_END_DECLS

@@ -16,17 +16,19 @@ typedef struct
 {
   HwTimers timers[2];              /* on the monotonic clock, and on the wall clock */
   HwInstant now;                   /* the latest time that a caller has passed in */
-  void (*changed) (gpointer data); /* the next deadline may be earlier than before */
+  void (*changed) (gpointer data); /* called if the next deadline may have become earlier */
   gpointer data;                   /* borrowed */
   gboolean is_running;
-  gint64 stall_us; /* a task that runs this late shows that the process stood still; 0: none does */
-  /* The clock of the cluster's database minus the monotonic one; 0 while that is unknown. Unlike
-   * the wall clock, the monotonic one cannot jump between two measurements. */
+  gint64 stall_us; /* a task this late shows that the process was stalled; 0: never assume that */
+  /* The clock of the cluster's database minus the monotonic clock; 0 while that is unknown. The
+   * monotonic clock is the base because, unlike the wall clock, it cannot jump between two
+   * measurements. */
   gint64 cluster_base_us;
   gint64 suspended_us; /* the time in suspend that `cluster_base_us` accounts for */
 } HwTasks;
 
-/* Embedded in its owner, who cancels it before freeing it. All zeros is not scheduled. */
+/* A callback that can be scheduled. Its owner embeds it, and cancels it before freeing it. A struct
+ * of zeros is a task that is not scheduled. */
 typedef struct
 {
   HwTimer timer;
@@ -39,14 +41,15 @@ void hw_tasks_run (HwTasks *self, HwInstant now);
 /* Monotonic microseconds; -1 if no task is scheduled. */
 gint64 hw_tasks_get_deadline_us (const HwTasks *self);
 
-/* Has @run called for @owner at the monotonic time @at_us; 0 means as soon as possible. Replaces an
- * earlier schedule of @task. */
+/* Schedules a call of @run with @owner at the monotonic time @at_us; 0 means as soon as possible.
+ * If @task is already scheduled, this replaces that call. */
 void hw_tasks_add (HwTasks *self,
                    HwTask *task,
                    gint64 at_us,
                    void (*run) (gpointer owner, HwInstant now),
                    gpointer owner);
-/* The same at the time @real_us since 1970, wherever the clock jumps meanwhile. */
+/* Like hw_tasks_add(), but at the wall-clock time @real_us since 1970, even if the clock jumps in
+ * the meantime. */
 void hw_tasks_add_real (HwTasks *self,
                         HwTask *task,
                         gint64 real_us,
@@ -66,8 +69,9 @@ hw_tasks_get_skew_us (const HwTasks *self, HwInstant now)
   return self->cluster_base_us != 0 && ABS (skew_us) >= G_USEC_PER_SEC ? skew_us : 0;
 }
 
-/* The clock of the database goes on while this machine is suspended. A smaller change than half a
- * second is an error of measurement. */
+/* Corrects `cluster_base_us` after a suspend, during which the monotonic clock stops and that of
+ * the database does not. @suspended_us: the total time in suspend. A change of less than half a
+ * second is ignored as an error of measurement. */
 static inline void
 hw_tasks_note_suspend (HwTasks *self, gint64 suspended_us)
 {
@@ -78,7 +82,7 @@ hw_tasks_note_suspend (HwTasks *self, gint64 suspended_us)
   self->suspended_us = suspended_us;
 }
 
-/* For tasks on the monotonic clock. */
+/* Whether @task is scheduled for @at_us or earlier. Only for tasks on the monotonic clock. */
 static inline gboolean
 hw_task_is_due_by (const HwTask *task, gint64 at_us)
 {

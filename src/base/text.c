@@ -41,8 +41,9 @@ has_wide_letters (const guchar *text, gsize length, gsize width, gsize low)
   return n_letters >= 2 && 4 * n_letters >= 3 * n_units;
 }
 
-/* Chinese or Japanese in UTF-16 can look like anything, except for its line ends. A run of NUL
- * bytes, as a crash leaves in a log file, is not a sign. */
+/* Whether @text has a newline in UTF-16. That is the only reliable sign of Chinese or Japanese in
+ * that encoding, whose other bytes can look like anything. Text with a run of NUL bytes, such as a
+ * crash leaves in a log file, does not count. */
 static gboolean
 has_wide_newline (const guchar *text, gsize length, gsize low)
 {

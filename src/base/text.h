@@ -5,8 +5,8 @@
 
 G_BEGIN_DECLS
 
-/* Text that was written on other systems. A function that takes a length needs no terminating NUL.
- */
+/* Helpers for text from other systems: byte order marks, wide encodings, line ends and invisible
+ * characters. A function that takes a length needs no terminating NUL. */
 
 /**
  * hw_text_skip_bom:

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* The form of tokens and their names, which `headway token generate` needs without a daemon. */
+/* The syntax of tokens and their names. It is here because `headway token generate` needs it
+ * without a daemon. */
 #pragma once
 
 #include <glib.h>
@@ -13,9 +14,9 @@ G_BEGIN_DECLS
 
 /* Returns: (transfer full): HW_TOKEN_PREFIX and 43 random characters of base64url. */
 char *hw_token_generate (void);
-/* Whether @text has that form. */
+/* Whether @text has the form of a token from hw_token_generate(). */
 gboolean hw_token_is_generated (const char *text);
-/* FALSE with INVALID_NAME. */
+/* Fails with INVALID_NAME unless @name is a valid name for a token. */
 gboolean hw_token_name_check (const char *name, GError **error);
 
 #define HW_TICKET_PREFIX "hwt_"

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Helpers for GTree, most of them for trees whose keys are event ids. */
 #pragma once
 
 #include <glib.h>
@@ -50,6 +51,7 @@ hw_tree_peek (GTree *tree)
   return node != NULL ? g_tree_node_value (node) : NULL;
 }
 
+/* Inserts @key with @value if @is_member is set, and removes it otherwise. */
 static inline void
 hw_tree_set (GTree *tree, gpointer key, gpointer value, gboolean is_member)
 {

@@ -124,7 +124,8 @@ parse_size (const char *text, guint64 *bytes)
   if (!read_term (&text, &term) || *text != '\0')
     return FALSE;
   factor = find_factor (size_suffixes, &term);
-  /* In many countries 1.000 is a thousand. */
+  /* A fraction needs a suffix larger than bytes, because in many countries 1.000 means a
+   * thousand. */
   return (factor > 1 || term.denominator == 1) && add_term (bytes, &term, factor);
 }
 
@@ -148,7 +149,7 @@ hw_duration_parse (const char *text, gint64 bare_us, gint64 *duration_us)
       else if (term.suffix_length == 0 && *text == '\0' && term.whole < 60 &&
                (former == G_TIME_SPAN_HOUR || former == G_TIME_SPAN_MINUTE))
         factor = former / 60;
-      /* systemd reads M as months, and other programs read it as minutes. */
+      /* `M` is refused as ambiguous: systemd reads it as months, and other programs as minutes. */
       if (term.suffix_length == 1 && *term.suffix == 'M')
         return FALSE;
       if (!add_term (&sum, &term, factor) || sum > G_MAXINT64)
@@ -200,7 +201,8 @@ parse (const char *text, HwUnit unit, guint64 *value)
   if (unit == HW_UNIT_COUNT || !hw_duration_parse (text, 0, &duration_us))
     return FALSE;
   *value = (guint64) (duration_us / get_microseconds (unit));
-  /* Rounding could turn a short time into 0, which often means "no limit". */
+  /* A duration that is not a whole number of units is refused. Rounding could turn a short time
+   * into 0, which often means "no limit". */
   return duration_us % get_microseconds (unit) == 0;
 }
 

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Parses and formats the sizes, durations and rates in options and settings. */
 #pragma once
 
 #include <glib.h>
@@ -39,7 +40,7 @@ char *hw_unit_format (guint64 value, HwUnit unit);
  */
 gboolean hw_duration_parse (const char *text, gint64 bare_us, gint64 *duration_us);
 
-/* At most @count starts in any time of @period_us. A @count of 0 is no limit. */
+/* A limit of @count job starts in any interval of @period_us. A @count of 0 means no limit. */
 typedef struct
 {
   guint64 count;

@@ -32,8 +32,8 @@ hw_zone_refuse (const char *name, GError **error)
                     quoted);
 }
 
-/* Without dots no name leaves the database. Its other entries, such as the link `localtime`, begin
- * in lower case. */
+/* A name has no dots, so its path cannot lead out of the database. It begins in upper case, which
+ * excludes the entries that are not zones, such as the link `localtime`. */
 gboolean
 hw_zone_check_name (const char *name, GError **error)
 {
@@ -63,8 +63,8 @@ dup_path (const char *name)
   return g_build_filename (database != NULL && *database == '/' ? database : DATABASE, name, NULL);
 }
 
-/* Given only the name, GLib would also take a rule of POSIX, in which UTC+2 is west of Greenwich.
- */
+/* GLib gets the path and not the name, because it would also accept a name as a POSIX rule, in
+ * which UTC+2 is west of Greenwich. */
 GTimeZone *
 hw_zone_load (const char *name)
 {
@@ -88,7 +88,7 @@ hw_zone_get_local_source (void)
   return *variable == ':' ? variable + 1 : variable;
 }
 
-/* These need no zone database. */
+/* Whether @source stands for UTC, which works without a zone database. */
 static gboolean
 means_utc (const char *source)
 {
@@ -122,7 +122,7 @@ hw_zone_load_local (void)
     return g_time_zone_new_utc ();
   if (is_zone_file (path))
     return g_time_zone_new_identifier (path);
-  /* What names no file may be a rule of POSIX, such as JST-9. */
+  /* A value of $TZ that names no file may be a POSIX rule, such as JST-9. */
   return g_file_test (path, G_FILE_TEST_EXISTS) ? NULL : g_time_zone_new_identifier (source);
 }
 
@@ -136,8 +136,9 @@ have_same_offsets (GTimeZone *a, GTimeZone *b, gint64 from_s, gint64 to_s, gint6
   return TRUE;
 }
 
-/* A mount on the link /etc/localtime lands on its target in the database. That name then has the
- * local times in this container, but not for a headwayd outside it. */
+/* Whether something is mounted over the file of the zone @name. If a container mounts a file on the
+ * link /etc/localtime, the mount lands on the link's target in the zone database. That name then
+ * gives the local times inside the container, but not to a headwayd outside it. */
 static gboolean
 is_mounted_over (const char *name)
 {
@@ -151,8 +152,9 @@ is_mounted_over (const char *name)
          g_regex_match_simple (pattern, mounts, G_REGEX_RAW, 0);
 }
 
-/* Whether @name has the times of @local in the coming year, and with @in_past also in the last
- * century. The bytes of a zone differ between systems, so they cannot decide this. */
+/* Whether the zone @name has the same offsets as @local in the coming year, and with @in_past also
+ * in the last hundred years. Comparing the files would not work, because the bytes of one zone
+ * differ between systems. */
 static gboolean
 stands_for (const char *name, GTimeZone *local, gboolean in_past)
 {
@@ -187,7 +189,8 @@ search_database (GTimeZone *local, gboolean in_past)
   return NULL;
 }
 
-/* Adds the name that @text, (nullable), is or ends with, if the database has it. */
+/* Adds a candidate for the name of the local zone to @hints, if the database has that zone. @text:
+ * (nullable): a name, or a path that ends with one. */
 static void
 add_hint (GPtrArray *hints, const char *text)
 {
@@ -205,7 +208,8 @@ add_hint (GPtrArray *hints, const char *text)
     g_ptr_array_add (hints, g_strdup (text));
 }
 
-/* Any of these names can be out of date. The last one is UTC. */
+/* Adds the names that the system suggests for the zone file @path, and UTC as a last resort. Any of
+ * them can be out of date, so the caller has to verify them. */
 static void
 add_hints_for_file (GPtrArray *hints, const char *path)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* Time zones by their IANA names, and the zone of the user. */
+/* Loads time zones by their IANA names, and finds the local zone of the user. */
 #pragma once
 
 #include <glib.h>
@@ -9,9 +9,9 @@ G_BEGIN_DECLS
 #define HW_ZONE_NAME_MAX 64
 #define HW_ZONE_UTC      "UTC"
 
-/* FALSE with INVALID_OPTION unless @name has the form of one. */
+/* Fails with INVALID_OPTION unless @name has the form of a zone name. The zone need not exist. */
 gboolean hw_zone_check_name (const char *name, GError **error);
-/* Sets INVALID_OPTION. Returns: FALSE. */
+/* Sets the INVALID_OPTION error for the unknown zone @name. Returns: FALSE. */
 gboolean hw_zone_refuse (const char *name, GError **error);
 /* Blocks. Returns: (transfer full) (nullable): NULL if the zone database lacks it. */
 GTimeZone *hw_zone_load (const char *name);
@@ -20,8 +20,9 @@ GTimeZone *hw_zone_load (const char *name);
 const char *hw_zone_get_local_source (void);
 /* Blocks. Returns: (transfer full) (nullable): NULL if that source cannot be read. */
 GTimeZone *hw_zone_load_local (void);
-/* Blocks. @is_certain: (out): FALSE if the result is a guess, which may have other times. Returns:
- * (transfer full) (nullable): a name for the local zone; NULL if $TZ has no name or zone file. */
+/* Finds a name for the local zone. Blocks. @is_certain: (out): FALSE if the result is only a guess,
+ * whose times may differ from the local ones. Returns: (transfer full) (nullable): NULL if $TZ is
+ * neither a name nor a zone file. */
 char *hw_zone_find_local_name (gboolean *is_certain);
 /* Blocks; only for the main thread. Returns: (transfer full) (nullable): @time_s since 1970 in the
  * local zone, or in UTC if that cannot be read. */
