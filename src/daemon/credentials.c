@@ -19,7 +19,7 @@ struct _HwCredentials
   HwHttpSettings *http;           /* borrowed, outlives self */
   char *token_file;               /* owned, nullable: clients need no token */
   HwSettingsWatch *token_watch;   /* owned, nullable: of `token_file` */
-  gboolean has_told_of_token;     /* that it cannot be stored */
+  gboolean has_told_of_token;     /* a warning has said that the token cannot be stored */
 };
 
 static HwTlsIdentity *
@@ -29,7 +29,8 @@ load_tls (const HwSettings *settings, GError **error)
                                hw_settings_get_string (settings, "tls-key"), error);
 }
 
-/* @consequence: follows the fault. Returns: whether there is one. */
+/* Logs a warning if the certificate has a fault. @consequence: ends the message. Returns: whether
+ * it has a fault. */
 static gboolean
 warn_about_tls (const HwTlsIdentity *tls, const char *consequence)
 {
@@ -87,7 +88,8 @@ read_tls (HwCredentials *self, const HwSettings *settings, GError **error)
 
   if (tls == NULL)
     return FALSE;
-  /* At the start, hw_credentials_check() has given the warning. */
+  /* There is no previous certificate at startup, and hw_credentials_check() has already given the
+   * warning then. */
   if (old != NULL &&
       warn_about_tls (tls, is_old_valid ? "the previous one remains in use"
                                         : "clients will refuse it") &&
@@ -184,7 +186,8 @@ hw_credentials_reload (HwCredentials *self, const HwSettings *settings)
     return;
   if (!read_keys (self, settings, &error))
     g_warning ("cannot reload the ticket key, the previous one remains in use: %s", error->message);
-  /* The watch does not see a change behind a symbolic link. */
+  /* The token is reloaded here too, because its watch does not see a change behind a symbolic
+   * link. */
   reload_token (self);
 }
 
@@ -205,7 +208,8 @@ hw_credentials_renew_token (HwCredentials *self)
 
   if (!read_token (self, &error))
     {
-      /* Whoever has removed the file counts on the end of its token. */
+      /* Whoever has removed the file expects its token to stop working, so replace it with one that
+       * nobody knows. */
       hw_tokens_set_own (self->http->tokens, unknown);
       if (!self->has_told_of_token)
         g_warning ("TCP clients need a named token until the token file can be created: %s",
@@ -214,7 +218,7 @@ hw_credentials_renew_token (HwCredentials *self)
       return;
     }
   self->has_told_of_token = FALSE;
-  /* Its folder may be a new one. */
+  /* The watch is set up again, because the folder of the file may have been created anew. */
   hw_settings_watch_free (self->token_watch);
   self->token_watch = hw_settings_watch_new (self->token_file, reload_token, self);
 }

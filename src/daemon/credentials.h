@@ -29,12 +29,13 @@ HwCredentials *hw_credentials_new (const HwDaemonOptions *options,
                                    GError **error);
 void hw_credentials_free (HwCredentials *self);
 
-/* A file that has become unusable gets a warning, and its previous secret stays in use. */
+/* Reads all files again. If a file has become unusable, this logs a warning and keeps using its
+ * previous secret. */
 void hw_credentials_reload (HwCredentials *self, const HwSettings *settings);
 
 /* Whether the token file that headwayd generates is missing. */
 gboolean hw_credentials_lack_token (HwCredentials *self);
-/* Writes a new token into it, if that is possible. */
+/* Creates that file with a new token. If that fails, the previous token is revoked all the same. */
 void hw_credentials_renew_token (HwCredentials *self);
 
 G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwCredentials, hw_credentials_free)

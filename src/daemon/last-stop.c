@@ -11,8 +11,8 @@
 #define FILE_NAME "last-stop"
 #define RECENT_US (10 * G_TIME_SPAN_SECOND)
 
-/* A runtime directory in ~/.cache outlasts a reboot. Returns: (transfer full): a whole line, or an
- * empty string without /proc. */
+/* The note includes the boot id, because a runtime directory in ~/.cache outlasts a reboot.
+ * Returns: (transfer full): the id with its newline, or an empty string without /proc. */
 static char *
 read_boot_id (void)
 {

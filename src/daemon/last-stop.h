@@ -5,8 +5,8 @@
 
 G_BEGIN_DECLS
 
-/* A note in the runtime directory, by which the next headwayd knows that it is a restart. Call
- * these with the state directory locked. */
+/* A clean stop leaves a note in the runtime directory, from which the next headwayd can tell that
+ * it is being restarted. Call these functions with the state directory locked. */
 
 void hw_last_stop_save (const char *runtime_dir);
 /* Whether headwayd stopped cleanly less than 10 s ago, in this boot. Removes the note, so that it

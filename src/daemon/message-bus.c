@@ -6,7 +6,9 @@
 #include <errno.h>
 #include <fcntl.h>
 
-/* A message bus sends nothing before Hello(), so GDBus has read nothing beyond the handshake. */
+/* GDBus only connects and authenticates, and headwayd then takes over the socket. No data is lost
+ * by that: a message bus sends nothing before Hello(), so GDBus has read nothing beyond the
+ * handshake. */
 HwDBusConnection *
 hw_message_bus_connect (const char *address, GError **error)
 {

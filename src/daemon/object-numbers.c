@@ -5,13 +5,16 @@
 
 #include <glib/gstdio.h>
 
-/* Half of this is far more than clients can use between two ticks. */
+/* So many numbers are reserved at a time, and the reservation is renewed when half of them are
+ * used. That half is far more than clients can use between two ticks. */
 #define RESERVED 1000000
 
-/* A random start leaves the low numbers to releases before 0.7, which count from 1. */
+/* Without a saved number, counting starts at random in this range. It avoids the low numbers, which
+ * releases before 0.7 use because they count from 1. */
 #define START_MIN        1000000
 #define RANDOM_START_MAX 9000000
-/* Numbers have 32 bits and give the order of handlers, so a run needs room to count up. */
+/* A higher saved number is ignored. Numbers have 32 bits and determine the order of handlers, so a
+ * run needs room to count up without wrapping around. */
 #define START_MAX (1 << 30)
 
 struct _HwObjectNumbers
@@ -33,8 +36,8 @@ load (const HwObjectNumbers *self)
   return (guint) number;
 }
 
-/* The runtime directory lies in memory, so this waits for no disk. No client outlives a crash of
- * the machine, so the file need not either. */
+/* Writing does not wait for a disk, because the runtime directory is in memory. The file need not
+ * survive a crash of the machine, because no client does either. */
 static gboolean
 save (const HwObjectNumbers *self, guint number)
 {
@@ -65,7 +68,8 @@ hw_object_numbers_new (HwEngine *engine, const char *runtime_dir)
   self->engine = g_object_ref (engine);
   self->path = g_build_filename (runtime_dir, "object-number", NULL);
   saved = load (self);
-  /* A file that cannot be changed would give every run the same numbers. */
+  /* The saved number is used only if the file can be updated. Otherwise every run would use the
+   * same numbers. */
   if (saved == 0 || !reserve (self, saved))
     reserve (self, (guint) g_random_int_range (START_MIN, RANDOM_START_MAX));
   hw_engine_set_last_number (engine, self->base);

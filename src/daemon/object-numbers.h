@@ -8,17 +8,19 @@ G_BEGIN_DECLS
 /**
  * HwObjectNumbers:
  *
- * Makes the numbers of subscriptions and handlers continue over a restart, so that an object path
- * that a client has kept names no new object (decision 230). A file in the runtime directory has a
- * number above all that were used. The daemon owns this while it has the lock of its state.
+ * Makes the numbers of subscriptions and handlers continue across a restart, so that an object path
+ * that a client has kept never refers to a new object (decision 230). A file in the runtime
+ * directory holds an upper bound for the numbers that were used. The daemon owns this object while
+ * it has the lock of its state directory.
  */
 typedef struct _HwObjectNumbers HwObjectNumbers;
 
 /* Precondition: @engine has no subscription or handler yet. */
 HwObjectNumbers *hw_object_numbers_new (HwEngine *engine, const char *runtime_dir);
-/* Reserves further numbers in time, if it is called once a second. */
+/* Reserves more numbers before the reserved ones run out. Call this once a second. */
 void hw_object_numbers_tick (HwObjectNumbers *self);
-/* Leaves the unused numbers to the next headwayd. */
+/* Saves the last number that was really used, so that the next headwayd continues from there, and
+ * frees @self. */
 void hw_object_numbers_free (HwObjectNumbers *self);
 
 G_END_DECLS

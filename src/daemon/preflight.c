@@ -21,7 +21,8 @@ check_address (const char *address, gboolean has_auth, GError **error)
 
   if (!hw_http_listener_check_address (address, error))
     return FALSE;
-  /* Only a loopback address is valid without its scheme. */
+  /* An address is valid without its scheme only if it is a loopback address, so this tests for
+   * one. */
   if (has_auth || scheme_end == NULL ||
       hw_http_listener_check_address (scheme_end + strlen ("://"), NULL))
     return TRUE;
@@ -41,8 +42,8 @@ check_code (const char *option, const char *path, int code, GError **error)
   return FALSE;
 }
 
-/* Returns 0 if @path is of @type, else an errno. Permissions are left to the start, because the
- * check may run as another user. */
+/* Returns 0 if @path is of @type, and otherwise an errno. Missing permissions are not reported,
+ * because the check may run as another user than headwayd itself. */
 static int
 find_problem (const char *path, mode_t type, gboolean may_be_missing)
 {
@@ -63,7 +64,8 @@ find_socket_problem (const HwDaemonOptions *options)
 
   if (strlen (options->http_socket) >= sizeof ((struct sockaddr_un){ 0 }).sun_path)
     return ENAMETOOLONG;
-  /* The start creates these two directories with their parents. */
+  /* The parent of the socket may be missing if it is on the path to the runtime or the state
+   * directory, because headwayd creates those two with their parents. */
   return code != 0 ? code
                    : find_problem (parent, S_IFDIR,
                                    g_str_has_prefix (options->runtime_dir, parent) ||

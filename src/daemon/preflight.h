@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Checks the options and settings of headwayd before it starts. */
 #pragma once
 
 #include "daemon/options.h"
@@ -6,13 +7,15 @@
 
 G_BEGIN_DECLS
 
-/* Finds the mistakes in @options that would stop the start. It binds and creates nothing, so that
- * --check-config can call it while another instance uses the same addresses and directories. */
+/* Finds the mistakes in @options that would keep headwayd from starting. It binds and creates
+ * nothing, so that --check-config can call it while another instance uses the same addresses and
+ * directories. */
 gboolean hw_preflight_check (const HwDaemonOptions *options,
                              const HwSettings *settings,
                              GError **error);
 
-/* Whether this user may read the password of the cluster. A start goes on without it. */
+/* Checks that this user may read the password file of the cluster. This is a separate check because
+ * headwayd starts even if it fails. */
 gboolean hw_preflight_check_password (const HwSettings *settings, GError **error);
 
 G_END_DECLS

@@ -97,7 +97,8 @@ parse_string (GSettingsSchemaKey *key, const char *text, GError **error)
 
 /* --- Lists ---------------------------------------------------------------------------------- */
 
-/* IPv6 addresses have brackets of their own, as in `[::1]` and `[::1]:80, [::2]`. */
+/* Removes the brackets around a list, in place. The brackets of IPv6 addresses stay, as in `[::1]`
+ * and `[::1]:80, [::2]`. */
 static char *
 strip_brackets (char *text)
 {
@@ -126,7 +127,7 @@ take_item (const char **text, const char *separators)
   return string != NULL ? g_variant_dup_string (string, NULL) : NULL;
 }
 
-/* @separators: those that end an item without quotes. */
+/* @separators: the characters that end an unquoted item. */
 static GVariant *
 parse_list (const char *text, const char *separators, GError **error)
 {
@@ -151,7 +152,9 @@ parse_informal (GSettingsSchemaKey *key, char *text, gboolean had_comment, GErro
   const GVariantType *type = g_settings_schema_key_get_value_type (key);
   g_autofree char *plain = unquote (text);
 
-  /* A rule has blanks and commas of its own. Cutting off a topic such as #a would widen it. */
+  /* An access rule contains spaces and commas, so it is not split at them. An unquoted rule with a
+   * comment is refused: the "comment" may be a topic such as #a, and cutting that off would make
+   * the rule grant more. */
   if (g_str_equal (g_settings_schema_key_get_name (key), "access-rules"))
     return had_comment && *text != '\0' && *text != '[' && !is_quoted (text)
              ? expect (error, "quotes around a rule that is followed by a comment")

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Parses the value of one setting from a settings file. */
 #pragma once
 
 #include <gio/gio.h>

@@ -25,7 +25,8 @@ hw_state_directory_choose (const char *parent, GError **error)
                  _ ("cannot use the state directory %s: %s"), parent, g_strerror (code));
   else if (g_file_get_contents ("/etc/machine-id", &machine, NULL, &cause))
     return g_build_filename (parent, g_strstrip (machine), NULL);
-  /* A sandbox that hides the file does so at every start. */
+  /* Without a machine id, use @parent. That choice is stable, because a sandbox that hides the file
+   * does so at every start. */
   else if (cause->code == G_FILE_ERROR_NOENT || cause->code == G_FILE_ERROR_ACCES)
     return g_strdup (parent);
   else

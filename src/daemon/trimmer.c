@@ -10,11 +10,13 @@
 #include <malloc.h>
 #endif
 
-/* A trim takes longer in a larger heap, so it must also promise this fraction of what is in use. */
+/* A trim must be expected to free GAIN_MIN bytes. It takes longer in a larger heap, so it must also
+ * free the bytes in use divided by GAIN_DIVISOR. */
 #define GAIN_MIN     (4 * 1024 * 1024)
 #define GAIN_DIVISOR 8
 
-/* A busy headwayd needs the pages again at once, and pays a page fault for each. */
+/* The minimum number of ticks between trims. A busy headwayd needs the returned pages again at
+ * once, and pays a page fault for each. */
 #define PAUSE_TICKS 5
 
 /* Beyond its limit, headwayd trims whenever it has grown by so much. */

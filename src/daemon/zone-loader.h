@@ -6,7 +6,7 @@
 
 G_BEGIN_DECLS
 
-/* An HwZoneLoader. */
+/* Implements HwZoneLoader. */
 void hw_zone_loader_start (const char *name, HwZoneDone done, gpointer user_data);
 
 G_END_DECLS
