@@ -131,7 +131,7 @@ has_late_reads (HwStateStore *self, HwLog *log)
  * committed; see hw_move_fill(). This removes the number, so that the record no longer claims the
  * events on the disk. */
 static void
-release_events (HwStateStore *self, HwLog *log)
+unclaim_stored_events (HwStateStore *self, HwLog *log)
 {
   if (log->options.storage == HW_STORAGE_MEMORY &&
       g_tree_lookup (self->marks.open, log->name) != NULL)
@@ -151,7 +151,7 @@ settle_move (HwStateStore *self, HwMove *move)
   else if (move->step >= HW_MOVE_SWITCHING)
     {
       hw_move_switch (move);
-      release_events (self, move->log);
+      unclaim_stored_events (self, move->log);
       hw_durable_update_log (&self->durable, move->log);
       if (move->log->bus != NULL)
         hw_bus_apply_options (move->log->bus);
@@ -178,7 +178,7 @@ hw_commits_abort_move (HwStateStore *self, const HwLog *log, GError *error)
 }
 
 void
-hw_commits_check_move (HwStateStore *self)
+hw_commits_abort_unreadable_move (HwStateStore *self)
 {
   const HwMove *move = g_queue_peek_head (&self->moves);
   GError *error = NULL;
@@ -391,7 +391,7 @@ on_tick (gpointer user_data)
   HwStateStore *self = user_data;
 
   hw_commits_review (self);
-  hw_commits_check_move (self);
+  hw_commits_abort_unreadable_move (self);
   hw_cleanup_run (self);
   hw_commits_begin (self);
   return G_SOURCE_CONTINUE;

@@ -79,7 +79,7 @@ postpone (HwStateStore *self, const GError *error)
   hw_reads_postpone (&self->reads);
   if (self->reread_id == 0)
     self->reread_id = g_timeout_add (HW_STORE_RETRY_MS, read_again, self);
-  hw_commits_check_move (self);
+  hw_commits_abort_unreadable_move (self);
   read_next (self);
 }
 

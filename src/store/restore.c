@@ -209,7 +209,7 @@ is_name_used (HwStateStore *self, const char *name)
 
 /* Returns: (transfer full): @name, or another one if @name has become reserved. */
 static char *
-choose_name (HwStateStore *self, const char *name)
+rename_if_reserved (HwStateStore *self, const char *name)
 {
   char *chosen;
 
@@ -249,7 +249,7 @@ restore_bus (
       hw_records_put (self->unreadable, g_strdup (""), "%s", at->name);
       return TRUE;
     }
-  name = choose_name (self, at->name);
+  name = rename_if_reserved (self, at->name);
   if (record.options.storage == HW_STORAGE_CLUSTER)
     restore_shared (self, engine, name, &record);
   else if (record.number > 0 && !is_in_rings (rings, at->name, record))

@@ -107,7 +107,7 @@ void hw_commits_change (
  * committed. @log: (nullable): NULL for the first move that can still be aborted. */
 void hw_commits_abort_move (HwStateStore *self, const HwLog *log, GError *error);
 /* Ends the present move if its events cannot be read. */
-void hw_commits_check_move (HwStateStore *self);
+void hw_commits_abort_unreadable_move (HwStateStore *self);
 void hw_commits_init (HwStateStore *self);
 /* Precondition: `engine` is set. */
 void hw_commits_start (HwStateStore *self);
