@@ -54,7 +54,7 @@ await_pass (HwBarrier *self, gboolean (*resume) (HwBarrier *self))
 /* Returns: (nullable): the last completed pass, or NULL if the awaited one has not ended yet.
  * Unless `last_row` is known, this also sets it to the newest row of that pass. */
 static const HwInboxPass *
-get_pass (HwBarrier *self)
+observe_pass (HwBarrier *self)
 {
   const HwInboxPass *pass = &self->leader->ingester.scans[self->kind].last;
 
@@ -69,7 +69,7 @@ get_pass (HwBarrier *self)
 static gboolean
 is_settled (HwBarrier *self)
 {
-  const HwInboxPass *pass = get_pass (self);
+  const HwInboxPass *pass = observe_pass (self);
 
   return pass != NULL && pass->oldest_moving > self->last_row;
 }
@@ -182,7 +182,7 @@ count_jobs (HwBarrier *self)
 static gboolean
 has_blocked_rows (HwBarrier *self)
 {
-  return get_pass (self)->oldest_blocked <= self->last_row ||
+  return observe_pass (self)->oldest_blocked <= self->last_row ||
          hw_schedule_find_due (hw_timed_get_schedule (get_bus (self)), NULL, hw_clock_now ()) !=
            NULL;
 }
@@ -351,7 +351,7 @@ on_step (const HwReply *reply, const GError *error, gpointer user_data)
 static gboolean
 resume_cancellation (HwBarrier *self)
 {
-  const HwInboxPass *pass = get_pass (self);
+  const HwInboxPass *pass = observe_pass (self);
 
   if (pass == NULL && !is_over (self, CANCEL_US))
     return FALSE;

@@ -278,7 +278,7 @@ find_key (const PGresult *result, const char *kind, guint64 place, guint64 *firs
 
 /* Returns: (transfer full) (nullable): why @result rules out @batch, apart from its key. */
 static GError *
-find_refusal (HwMember *self, const PGresult *result, const HwBatch *batch)
+apply_refusal (HwMember *self, const PGresult *result, const HwBatch *batch)
 {
   GError *error = NULL;
 
@@ -304,7 +304,7 @@ find_refusal (HwMember *self, const PGresult *result, const HwBatch *batch)
 }
 
 void
-hw_member_answer_known_keys (HwMember *self, const PGresult *result)
+hw_member_take_rejection (HwMember *self, const PGresult *result)
 {
   GQueue sent = self->sent.entries;
   HwTurnsEntry *entry;
@@ -330,7 +330,7 @@ hw_member_answer_known_keys (HwMember *self, const PGresult *result)
                        "idempotency key \"%s\" was already used for different events", batch->key);
       place += batch->events->len;
       if (batch->first_id == 0)
-        error = find_refusal (self, result, batch);
+        error = apply_refusal (self, result, batch);
       if (batch->first_id > 0 || error != NULL)
         hw_turns_answer (&self->machine->turns, entry, error);
       else

@@ -233,7 +233,7 @@ hw_member_update_log (HwMember *self, const HwSharedBus *bus, const PGresult *re
   if (is_of_sent && hw_answer_next (&accepted))
     self->sent.first_id = accepted.id;
   else if (is_of_sent)
-    hw_member_answer_known_keys (self, result);
+    hw_member_take_rejection (self, result);
   self->may_extend = is_of_sent && self->sent.first_id == self->last_id + 1;
   if (self->step == HW_MEMBER_GONE)
     return;

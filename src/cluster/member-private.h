@@ -58,7 +58,7 @@ void hw_member_publish_sent (HwMember *self);
 /* Handles an append that the database has rejected as a whole, because it knew an idempotency key,
  * the term is over, or the bus is full or not open. Answers the batches that this affects, and
  * joins the others with those of `next` into one new append. */
-void hw_member_answer_known_keys (HwMember *self, const PGresult *result);
+void hw_member_take_rejection (HwMember *self, const PGresult *result);
 /* If the database has added no row, the batches stay, and the next query is a whole append. */
 void hw_member_take_extension (HwMember *self, const PGresult *result);
 

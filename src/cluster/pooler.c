@@ -42,7 +42,7 @@ await_answer (PGconn *connection)
 
 /* Consumes all pending notifications. Returns: whether one of them has @payload. */
 static gboolean
-has_notification (PGconn *connection, const char *payload)
+consume_notifications (PGconn *connection, const char *payload)
 {
   gboolean has_it = FALSE;
 
@@ -82,13 +82,13 @@ hears_while_idle (HwSession *session, HwSession *other, GError **error)
   int pid = -1;
 
   while (notified != NULL && !has_heard && await_input (session->connection, until_us))
-    has_heard = has_notification (session->connection, payload);
-  has_heard |= has_notification (session->connection, payload);
+    has_heard = consume_notifications (session->connection, payload);
+  has_heard |= consume_notifications (session->connection, payload);
   /* UNLISTEN has to reach the server process that is listening. In transaction mode, that may take
    * several tries. */
   for (guint i = 0; i < UNLISTEN_TRIES && listener != 0 && pid != listener && pid != 0; i++)
     pid = ask_pid (session, "UNLISTEN headway_probe;" SELECT_PID, notified != NULL ? error : NULL);
-  has_notification (session->connection, payload);
+  consume_notifications (session->connection, payload);
   return notified != NULL && pid != 0 && (has_heard || refuse (error));
 }
 

@@ -270,7 +270,7 @@ take_search (HwCluster *self, const PGresult *result)
 /* Updates the `conflict` of the local bus @name. @is_split: whether the cluster also has a bus of
  * that name. Returns: whether the name has to be checked again next time. */
 static gboolean
-check_local_bus (HwCluster *self, const char *name, gboolean is_split)
+update_conflict (HwCluster *self, const char *name, gboolean is_split)
 {
   const HwBusEntry *entry = g_hash_table_lookup (self->machine.engine->entries, name);
   HwLog *log;
@@ -306,7 +306,7 @@ check_local_buses (HwCluster *self, const PGresult *result)
     }
   g_hash_table_iter_init (&iter, self->suspects);
   while (g_hash_table_iter_next (&iter, &name, NULL))
-    if (!check_local_bus (self, name, g_hash_table_contains (shared, name)))
+    if (!update_conflict (self, name, g_hash_table_contains (shared, name)))
       g_hash_table_iter_remove (&iter);
 }
 
