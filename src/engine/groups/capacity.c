@@ -14,8 +14,10 @@
 
 #define PRINCIPALS_DIVISOR 4
 
-/* A leader shares the backlogs that exceed the first fraction of keep-bytes. Until all exceed the
- * second, it does so only in steps of the third. */
+/* In a cluster, the leader shares the backlogs with the other machines. While their total is at
+ * most keep-bytes / SHARING_DIVISOR, it shares only that total, in steps of keep-bytes /
+ * STEP_DIVISOR. Beyond that, or when the budget is spent, it shares the exact total and each
+ * backlog that exceeds keep-bytes / SHARED_DIVISOR. */
 #define SHARED_DIVISOR  256
 #define SHARING_DIVISOR 4
 #define STEP_DIVISOR    32
@@ -43,8 +45,8 @@ add_bytes (HwBacklogs *self, HwPrincipal *principal, gssize change)
 
 /* --- Admission ------------------------------------------------------------------------------- */
 
-/* An event has no id yet on its way into the log, and its envelope will grow by that. The
- * store ends it with a newline, which counts for keep-bytes too. */
+/* Returns: the most that @event can count for keep-bytes once it is stored. It has no id yet, so
+ * this allows for the longest id, and for the newline with which the store ends the envelope. */
 static gsize
 measure_new (const HwEvent *event)
 {
@@ -57,7 +59,7 @@ count_unfinished (const HwGroup *group)
   return hw_group_count (group, HW_JOB_IN_BACKLOG) + group->costs->n[HW_COST_JOBS];
 }
 
-/* Returns: (transfer full): why the backlog is there. */
+/* Returns: (transfer full): a text for error messages that says why the bus has a backlog. */
 static char *
 explain (const HwGroups *groups)
 {
@@ -101,7 +103,8 @@ get_topic_backlog (HwGroups *groups, GVariant *backlogs, const HwEvent *event)
   return buckets != NULL ? 0 : G_MAXINT64;
 }
 
-/* @groups: (nullable): NULL for the backlogs that the leader has shared. Returns: FALSE. */
+/* Adds the principals with the largest backlogs to @error. @groups: (nullable): NULL to use the
+ * backlogs that the leader has shared. Returns: FALSE. */
 static gboolean
 blame (const HwGroups *groups, const HwLog *log, GError **error)
 {
@@ -118,7 +121,8 @@ blame (const HwGroups *groups, const HwLog *log, GError **error)
                             HW_CULPRIT_PUBLISHER, log->name, " bytes", error);
 }
 
-/* @groups: (nullable): NULL for the backlogs of @log. @total: bytes of the publish. */
+/* Checks that a publish of @total bytes fits together with the backlog of the principal or the
+ * topic of @event. @groups: (nullable): NULL to use the backlogs that the leader has shared. */
 static gboolean
 check_event (
   HwGroups *groups, const HwLog *log, const HwEvent *event, guint64 total, GError **error)
@@ -135,7 +139,8 @@ check_event (
     }
   else
     {
-      /* This many bytes may stay unshared for good, although their jobs are done. */
+      /* The leader shares a small backlog only in steps, so up to one step of events may stay
+       * unshared for ever, although their jobs are done. That much is not counted. */
       guint64 slack = keep_bytes / STEP_DIVISOR;
       g_autoptr (GVariant) principals = g_variant_get_child_value (log->cluster.backlogs, 1);
 
@@ -162,7 +167,8 @@ check_event (
   return blame (groups, log, error);
 }
 
-/* The jobs take more than their envelopes, which the budget has to allow as well. */
+/* Checks that the budget allows @n more jobs with @total bytes. Jobs take memory and disk space
+ * beyond their envelopes, so room within keep-bytes is not enough. */
 static gboolean
 check_budget (HwGroups *self, guint n, guint64 total, HwPriority priority, GError **error)
 {
@@ -188,7 +194,7 @@ check_budget (HwGroups *self, guint n, guint64 total, HwPriority priority, GErro
   return FALSE;
 }
 
-/* @self: (nullable). */
+/* @self: (nullable): NULL to use the backlogs that the leader has shared. */
 static gboolean
 check_room (HwGroups *self, const HwLog *log, const HwBatch *batch, GError **error)
 {
@@ -231,6 +237,8 @@ hw_groups_check_room (HwGroups *self, const HwBatch *batch, GError **error)
   return !self->refuses || batch->ignores_quota || check_room (self, self->log, batch, error);
 }
 
+/* Adds up, for each principal, the events that have arrived since the leader shared the
+ * backlogs. */
 static void
 count_unshared (HwLog *log)
 {

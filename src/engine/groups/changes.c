@@ -8,7 +8,7 @@
 
 #include <string.h>
 
-/* In a slice, a longer record counts as several. */
+/* A record counts once more toward the limit of a slice for each RECORD_BYTES of its text. */
 #define RECORD_BYTES 256
 
 void
@@ -45,7 +45,7 @@ void
 hw_groups_end_slice (HwGroups *self)
 {
   self->flushes->slice = self->flushes->n_begun + 1;
-  /* A task that is not due yet runs only after the main loop has had a turn. */
+  /* With a delay of 1 µs the flush is not due yet, so the main loop gets a turn before it. */
   hw_groups_schedule_flush (self, 1);
 }
 
@@ -133,7 +133,8 @@ hw_group_delete_head (HwGroup *self)
                      g_strconcat (self->name, HW_MORE_RECORD, NULL));
 }
 
-/* The store may delete an event only with the records that say that its jobs are finished. */
+/* The store may delete an event only in the commit that records its jobs as finished. The range is
+ * therefore kept until the next flush. */
 void
 hw_groups_release_range (HwGroups *self, HwIdRange range)
 {
@@ -171,7 +172,8 @@ hw_groups_save_deletions (HwGroups *self, HwRecordFunc put, gpointer user_data)
   return n > 0;
 }
 
-/* The store deletes whole rows below `hold_id` by itself. */
+/* The store deletes whole rows below `hold_id` by itself, so it is told of releases only if
+ * `hold_id` is below @examined_id. */
 gboolean
 hw_groups_put_releases (HwGroups *self, guint64 examined_id)
 {
@@ -231,7 +233,8 @@ typedef struct
   guint64 flush;
 } Commit;
 
-/* After an error the takes of ordered groups time out, and their workers ask again. */
+/* After an error, `n_committed` stays as it is. The takes of ordered groups that wait for this
+ * flush then time out, and their workers ask again. */
 static void
 on_committed (const GError *error, gpointer user_data)
 {

@@ -5,20 +5,22 @@
 
 #include <string.h>
 
-/* Bytes that a group takes in memory, and that names and texts of its two head records take. */
+/* The bytes that a group takes in memory, and those of the name and text of each of its two head
+ * records. */
 #define GROUP_MEMORY 2048
 #define HEAD_RECORD  160
 #define MORE_RECORD  64
 
 #define TYPICAL_JOB_TEXT 48
 
-/* Memory includes the nodes of trees and the overhead of malloc(). A record also has the name of
- * the group. */
+/* The bytes that each item and each counted byte take in memory and in a record. The memory
+ * includes the nodes of trees and the overhead of malloc(). The name of the group, which is part of
+ * the name of each record, is added later. */
 static const struct
 {
   guint item_memory;
   guint byte_memory;
-  guint item_record; /* 0: it has none */
+  guint item_record; /* 0: such an item has no record */
   guint byte_record;
 } sizes[HW_N_COSTS] = {
   [HW_COST_BACKLOG] = { 6 },
@@ -30,7 +32,8 @@ static const struct
   [HW_COST_UNSTORED] = { 0, 1 },
 };
 
-/* The filter and the options each have the patterns once more. */
+/* The definition counts several times, because the filter and the options each have a further copy
+ * of the patterns. */
 HwCost
 hw_group_measure_definition (const HwGroup *self)
 {
@@ -54,7 +57,8 @@ hw_group_measure (const HwGroup *self, HwCostKind kind, guint64 n, guint64 bytes
                                          bytes * sizes[kind].byte_record);
   if (kind != HW_COST_LEASES)
     return cost;
-  /* A bus that drops cannot lose a job in flight, so the lease makes it hold the event. */
+  /* A job in flight is never lost, not even on a dropping bus. Its lease may therefore keep the
+   * event beyond retention, and has to pay for it. */
   cost.memory += groups->is_durable && !groups->is_leaving_disk ? 0 : (gint64) bytes;
   cost.events = groups->is_durable ? 0 : (gint64) bytes;
   cost.disk = groups->refuses ? 0 : (gint64) bytes;

@@ -5,16 +5,17 @@
 
 #include "engine/groups/private.h"
 
-/* Each kind has a number of items, and a number of bytes that means what is noted here. */
+/* A group has a number of items and a number of bytes for each kind of cost. The comments say what
+ * the bytes are. */
 typedef enum
 {
-  HW_COST_BACKLOG,  /* nothing */
-  HW_COST_QUEUES,   /* their names */
-  HW_COST_JOBS,     /* their reasons and stacks */
-  HW_COST_LEASES,   /* the envelopes */
-  HW_COST_CHUNKS,   /* the finished ids in them */
-  HW_COST_TEXTS,    /* of results and reports */
-  HW_COST_UNSTORED, /* topics and progress */
+  HW_COST_BACKLOG,  /* unused */
+  HW_COST_QUEUES,   /* the names of the queues */
+  HW_COST_JOBS,     /* the reasons and stacks of the jobs */
+  HW_COST_LEASES,   /* the envelopes of the leased events */
+  HW_COST_CHUNKS,   /* one for each mark in the chunks of finished.c */
+  HW_COST_TEXTS,    /* the texts of results and reports */
+  HW_COST_UNSTORED, /* whatever is only in memory, such as topics and progress */
   HW_N_COSTS
 } HwCostKind;
 
@@ -28,7 +29,7 @@ typedef struct _HwCosts
 /* A group pays for this many waiting jobs in advance, and loses none of them for the budget. */
 #define HW_BACKLOG_MIN 1024
 
-/* The budget learns of it at the next hw_group_charge(). */
+/* Changes the amounts of one kind. They reach the budget with the next hw_group_charge(). */
 static inline void
 hw_costs_add (HwCosts *self, HwCostKind kind, gint64 n, gint64 bytes)
 {
@@ -40,9 +41,10 @@ hw_costs_add (HwCosts *self, HwCostKind kind, gint64 n, gint64 bytes)
 HwCost hw_group_measure_definition (const HwGroup *self);
 HwCost hw_group_measure (const HwGroup *self, HwCostKind kind, guint64 n, guint64 bytes);
 void hw_group_charge (HwGroup *self);
-/* Returns: how many more jobs with a record, such as postponed ones, leave its owner room for other
- * state. The topic and the reason of each are estimated. */
+/* Returns: how many more jobs with a record, such as postponed ones, the group can have while its
+ * owner still has room for other state. The sizes of their topics and reasons are estimated. */
 guint hw_group_count_spare_jobs (const HwGroup *self);
-/* Whether the owner of the group may add such items. FALSE with QUOTA_EXCEEDED. */
+/* Brings the charge of the group up to date, and checks that its owner has room for @n more items
+ * of @kind with @bytes. It reserves nothing. FALSE with QUOTA_EXCEEDED. */
 gboolean hw_group_afford (
   HwGroup *self, HwCostKind kind, guint64 n, guint64 bytes, HwPriority priority, GError **error);

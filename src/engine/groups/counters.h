@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* Every event that matches a group is in exactly one of its counters, and all trouble is announced
- * in the metrics and the journal, and losses also to the workers. A group writes to the journal at
- * most once a minute, so that no caller can flood it. */
+/* The job counters of a group, and its warnings. Every event that matches a group is in exactly one
+ * of its counters. Trouble is announced in the journal, losses and dropped reports also in the
+ * metrics, and losses also to the workers. A group writes to the journal at most once a minute, so
+ * that no caller can flood it. */
 #pragma once
 
 #include "engine/groups/private.h"
@@ -13,10 +14,11 @@ typedef enum
   HW_JOB_IN_FLIGHT,
   HW_JOB_RETRYING,
   HW_JOB_FAILED,
-  HW_JOB_ACKED_LATE, /* also done, but a later attempt still holds up an ordered queue */
+  /* Counts as done, but a later attempt is still running and holds up an ordered queue. */
+  HW_JOB_ACKED_LATE,
 
   HW_JOB_IN_BACKLOG,
-  HW_JOB_UNSCANNED, /* was in a backlog in an earlier run, and the scan has yet to find it */
+  HW_JOB_UNSCANNED, /* was in a backlog before a restart, and the scan has yet to find it */
   HW_JOB_DONE,
   HW_JOB_CANCELLED,
   HW_JOB_LOST,
@@ -28,7 +30,7 @@ typedef enum
   HW_TROUBLE_UNKNOWN_LOSS,
   HW_TROUBLE_LOST_JOBS,
   HW_TROUBLE_DROPPED_REPORTS,
-  HW_TROUBLE_QUOTA, /* from here on, only for the journal */
+  HW_TROUBLE_QUOTA, /* this kind and those below have no metric */
   HW_TROUBLE_SHARED_QUEUES,
   HW_TROUBLE_PRIORITIES,
   HW_N_TROUBLES
@@ -37,13 +39,14 @@ typedef enum
 typedef struct _HwCounters
 {
   guint64 n[HW_N_JOB_STATES];
-  guint64 n_discarded; /* of those that count as done */
+  guint64 n_discarded; /* the discarded failed jobs, which also count as done */
   gboolean has_unknown_loss;
-  guint64 n_unreported; /* losses that no worker has heard of */
+  guint64 n_unreported; /* lost jobs that no worker has been told of */
   gboolean has_unreported_loss;
   guint64 n_dropped_reports;
   guint64 n_unlogged[HW_N_TROUBLES];
-  char *causes[HW_N_TROUBLES]; /* owned, nullable: of the first of those */
+  /* The first error of each kind that is not logged yet. */
+  char *causes[HW_N_TROUBLES]; /* owned, nullable */
   gint64 next_log_us;
 } HwCounters;
 
@@ -69,9 +72,10 @@ hw_group_count_unfinished (const HwGroup *self)
 
 void hw_group_add_count (HwGroup *self, HwJobState state, gint64 n);
 void hw_group_count_discarded (HwGroup *self, guint64 n);
-/* @cause: (nullable). */
+/* Counts @n cases of @kind for the next warning. @cause: (nullable). */
 void hw_group_add_trouble (HwGroup *self, HwTroubleKind kind, gint64 n, const GError *cause);
-/* @is_last: the group ends, so it does not wait for its minute. */
+/* Writes the collected trouble to the journal, unless the group has done so within the last minute.
+ * @is_last: the group is ending, so it writes in any case. */
 void hw_group_log_trouble (HwGroup *self, gboolean is_last);
 /* Moves the losses that no worker has heard of into @reply. */
 void hw_group_report_losses (HwGroup *self, HwReply *reply);

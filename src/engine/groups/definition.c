@@ -85,7 +85,8 @@ hw_group_compare (const HwGroup *self,
         continue;
       old = hw_field_get (field, &self->options, NULL);
       new = hw_field_get (field, options, NULL);
-      /* Naming the same bus again replaces the caller who publishes the reports. */
+      /* `report-to` counts as changed even if it names the same bus again, because that replaces
+       * the caller who publishes the reports. */
       if (field->type == HW_FIELD_STRV
             ? is_subset (old, new) && is_subset (new, old)
             : g_variant_equal (old, new) &&
@@ -121,7 +122,7 @@ hw_group_set_options (HwGroup *self,
                              hw_field_get (field, is_changed ? options : &self->options, NULL));
     }
   self->definition = g_variant_ref_sink (g_variant_builder_end (&dict));
-  /* Serializing a GVariant moves its strings, so that happens before any are borrowed. */
+  /* Serializing a GVariant moves its strings, so force that before `options` borrows them. */
   g_variant_get_data (self->definition);
   hw_fields_parse (self->definition, hw_group_option_fields, &self->options, NULL, NULL);
   hw_start_rate_parse (self->options.rate, &self->rate, NULL);
@@ -152,7 +153,8 @@ hw_group_new (const HwGroup *identity, const HwGroupOptions *options)
     HW_PART (HwQueues, g_hash_table_new (g_str_hash, g_str_equal),
              { hw_order_new_tree (FALSE), hw_order_new_tree (TRUE) }, hw_id_tree_new (NULL),
              .unassigned.group = self, .ack_floor = self->start_id);
-  /* A crash forgets the latest tokens, so a count from zero would repeat them. */
+  /* Tokens count up from a random number. A crash forgets the latest tokens, so counting from a
+   * fixed number would issue them again. */
   self->jobs = HW_PART (HwJobs, hw_id_tree_new (NULL), hw_id_tree_new (NULL), hw_id_tree_new (NULL),
                         .base_token = g_random_int ());
   self->jobs->last_token = self->jobs->base_token;
@@ -187,7 +189,7 @@ hw_groups_find (const HwGroups *self, const char *name)
   return NULL;
 }
 
-/* An entry in a backlog has no record, so it counts for a sixteenth. */
+/* An entry in a backlog has no record to delete, so it counts as a sixteenth of a job. */
 gboolean
 hw_group_empty (HwGroup *self, guint n)
 {

@@ -4,16 +4,17 @@
 
 #include "engine/groups/private.h"
 
-/* @identity: has only the members from `groups` to `reporter`, whose owner and reporter it takes
- * over. The group is not in the list yet. */
+/* Creates a group, which hw_group_insert() then adds to the list of its bus. @identity: has only
+ * the members from `groups` to `reporter`. The group takes over its owner and its reporter. */
 HwGroup *hw_group_new (const HwGroup *identity, const HwGroupOptions *options);
 void hw_group_insert (HwGroup *self);
-/* Takes over the set @changed of @options. @reporter: (transfer full) (nullable). */
+/* Sets those @options whose bits are in @changed. @reporter: (transfer full) (nullable). */
 void hw_group_set_options (HwGroup *self,
                            const HwGroupOptions *options,
                            guint64 changed,
                            GVariant *reporter);
-/* Frees about @n jobs, without counting them. Returns: TRUE if none is left. */
+/* Frees about @n jobs or other items of the group, without counting outcomes for them. Returns:
+ * TRUE if nothing is left. */
 gboolean hw_group_empty (HwGroup *self, guint n);
 /* Precondition: it has no takes or requests. */
 void hw_group_free (HwGroup *self);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* Runs the parts of all groups of a bus: their turn, their tick, and their pause and end. */
+/* Creates and stops the groups of a bus, and drives their parts: it has the task that does their
+ * work, the tick of each second, and pausing. */
 #include "config.h"
 
 #include "engine/groups/capacity.h"
@@ -17,7 +18,7 @@
 #include "engine/groups/scan.h"
 #include "engine/groups/take.h"
 
-/* Publishes wait this long for the backlogs to be counted. */
+/* A publish waits at most this long for the backlogs to be counted. */
 #define DEFER_US ((gint64) 20 * G_USEC_PER_SEC)
 
 const GPtrArray *
@@ -28,13 +29,15 @@ hw_groups_list (const HwGroups *self)
 
 /* --- Running ---------------------------------------------------------------------------------- */
 
-/* The callbacks of requests and publishers may delete a group, or close the bus. */
+/* Does one slice of all pending work. It holds a reference and checks the state again between the
+ * steps, because the callbacks of requests and publishers may delete a group or close the bus. */
 static void
 on_work (gpointer owner, HwInstant now)
 {
   HwGroups *self = g_rc_box_acquire (owner);
   gboolean has_more = hw_groups_scan (self);
-  /* Queries, upgrades and deletions each get a slice, so that none can keep the others waiting. */
+  /* This is decided once for the whole turn. Otherwise a slice of a query would use up the turn,
+   * and could keep upgrades and deletions waiting for ever. */
   gboolean may_slice = hw_groups_may_slice (self);
   gboolean may_upgrade = may_slice;
 
@@ -52,7 +55,7 @@ on_work (gpointer owner, HwInstant now)
   if (may_slice)
     hw_groups_collect (self);
   has_more |= hw_capacity_resume (self, now);
-  /* A task that is not due yet runs only after the main loop has had a turn. */
+  /* With a delay of 1 µs the task is not due yet, so the main loop gets a turn before it. */
   if (has_more && !self->is_stopped)
     hw_tasks_add (self->tasks, &self->work, now.monotonic_us + 1, on_work, self);
   if (self->is_closed && !self->is_stopped && hw_groups_is_drained (self))
@@ -217,12 +220,14 @@ hw_groups_configure (HwGroups *self, const HwBusOptions *options)
   hw_groups_review_unclaimed (self);
   if (has_moved || was_queue != self->refuses)
     hw_groups_reexamine (self);
-  /* Jobs may have changed since the last hw_groups_save(). */
+  /* Jobs may have changed since the last hw_groups_save(), so the flush below has to include every
+   * group. */
   if (self->flushes->is_saving)
     HW_FOR_EACH_GROUP (group, self)
       hw_group_touch (group);
   hw_groups_set_saving (self, FALSE);
-  /* The store applies a new retention before the change has ended. */
+  /* The store applies a new retention before the change has ended. If the bus is about to refuse
+   * and has no group, its events must therefore be kept for the first group from now on. */
   if (options->when_full == HW_WHEN_FULL_REFUSE && !self->refuses && self->list->len == 0)
     hw_scan_set_unclaimed (self->scan, hw_groups_get_first_kept (self));
   hw_groups_flush_now (self);
@@ -361,7 +366,7 @@ stop (HwGroups *self, const GError *error)
   hw_log_reader_clear (&self->scan->reader);
 }
 
-/* The groups stay until the bus goes, because those in memory are saved later. */
+/* This does not free the groups, because those of a bus in memory are saved after the stop. */
 void
 hw_groups_stop (HwGroups *self)
 {

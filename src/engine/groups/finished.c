@@ -15,7 +15,7 @@ typedef struct _HwFinishedChunk
   HwGroupRecord record; /* its number is the first id */
   guint8 bits[HW_FINISHED_CHUNK_IDS / 4];
   guint n_ids;
-  guint n_pinned; /* of these belong to entries that are still in a backlog */
+  guint n_pinned; /* the marks whose jobs still have an entry in a backlog */
 } Chunk;
 
 /* Indexed by HwJobEnd. */
@@ -27,7 +27,8 @@ get_end (const Chunk *self, guint64 id)
   return self->bits[id % HW_FINISHED_CHUNK_IDS / 4] >> id % 4 * 2 & 3;
 }
 
-/* The text has a letter for each id, after its distance from the one before unless that is 1. */
+/* The text has one letter for each mark. The distance from the previous marked id precedes the
+ * letter, unless it is 1. */
 static char *
 print_chunk (const HwGroupRecord *record)
 {
@@ -84,7 +85,8 @@ add (HwGroup *group, guint64 id, HwJobEnd end)
   return &chunk->record;
 }
 
-/* Without budget, an outcome that is not required becomes unknown. */
+/* If the budget has no room for a mark that is not required, the outcome becomes unknown
+ * instead. */
 gboolean
 hw_group_record_end (HwGroup *self, guint64 id, HwJobEnd end, HwNeed need)
 {
@@ -134,8 +136,9 @@ hw_group_remove_finished (HwGroup *self)
   return remove_chunk (self, hw_tree_peek (self->finished->chunks));
 }
 
-/* Above the ack floor, a scan would take an unrecorded event for a job. So the store must have
- * deleted all events of the chunk, which it has not while another group holds one. */
+/* Whether @chunk has to stay although retention has passed its ids. Above the ack floor, a scan
+ * would take an event without a mark for a job. The chunk can therefore go only when the store has
+ * deleted all its events, which does not happen while another group holds one of them. */
 static gboolean
 is_needed (const HwGroups *groups, const Chunk *chunk, guint64 ack_floor)
 {

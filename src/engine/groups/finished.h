@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* How jobs have ended. A finished job counts as done unless its id is recorded here, so a plain
- * success costs nothing to remember. A recorded id is never a job again, which is how a scan and a
- * backlog know of a job that was cancelled ahead of its turn. The ids go with their events. */
+/* Remembers how jobs have ended, as a mark of two bits for each id. A finished job without a mark
+ * counts as done, so a plain success costs nothing to remember. An id with a mark never becomes a
+ * job again, which is how a scan and a backlog know to skip a job that was cancelled before its
+ * turn. Marks are removed after their events have been deleted. */
 #pragma once
 
 #include "engine/groups/changes.h"
@@ -21,22 +22,24 @@ hw_job_end_get_status (HwJobEnd end)
                           HW_STATUS_UNKNOWN }[end];
 }
 
-/* Whether an end is to be recorded although it goes without saying. */
+/* Whether a job needs a mark even if its outcome is the one that is assumed without a mark. */
 typedef enum
 {
   HW_NEED_NONE,
   HW_NEED_WANTED,
-  HW_NEED_REQUIRED, /* whatever the budget says, or a scan would take the event for a job */
+  /* Even beyond the budget, because a scan would otherwise take the event for a job. */
+  HW_NEED_REQUIRED,
 } HwNeed;
 
 #define HW_FINISHED_CHUNK_IDS 256
 
 typedef struct _HwFinished
 {
-  GTree *chunks;                 /* owned: first id → the struct in finished.c (owned) */
-  struct _HwFinishedChunk *last; /* borrowed, nullable: was looked up last */
+  GTree *chunks;                 /* owned: first id → Chunk of finished.c (owned) */
+  struct _HwFinishedChunk *last; /* borrowed, nullable: caches the last lookup */
+  /* Where hw_group_sweep_finished() goes on. */
   guint64 swept_id;
-  guint64 unknown_id; /* up to here, a finished job that is not recorded may have been lost */
+  guint64 unknown_id; /* up to here, a finished job without a mark may have been lost */
   guint64 last_id;    /* no job above this one has ended */
 } HwFinished;
 
@@ -48,13 +51,15 @@ hw_finished_load_last_id (HwFinished *self, guint64 id)
 }
 
 HwJobEnd hw_finished_get (HwFinished *self, guint64 id);
-/* Remembers how a job has ended, if necessary. Returns: whether it has. */
+/* Gives the job @id a mark if its outcome or @need calls for one. Returns: whether it has done
+ * so. */
 gboolean hw_group_record_end (HwGroup *self, guint64 id, HwJobEnd end, HwNeed need);
-/* A backlog has begun (1) or ceased (-1) to have an entry for the recorded @id. */
+/* Keeps the mark of @id while a backlog still has an entry for that job. @sign: 1 to pin the mark,
+ * and -1 to unpin it. */
 void hw_finished_pin (HwFinished *self, guint64 id, int sign);
-/* Raises `unknown_id`. */
+/* Raises `unknown_id` to @id, so that jobs up to there are no longer assumed to be done. */
 void hw_finished_doubt (HwFinished *self, guint64 id);
-/* Removes some of the ids whose events are gone. Precondition: the group is not scanning. */
+/* Removes some of the marks whose events are gone. Precondition: the group is not scanning. */
 void hw_group_sweep_finished (HwGroup *self, guint64 ack_floor);
 /* FALSE if there was no chunk to remove. */
 gboolean hw_group_remove_finished (HwGroup *self);

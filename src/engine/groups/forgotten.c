@@ -17,9 +17,11 @@
 
 /* Bytes that an outcome takes in its tree, beside its text. */
 #define OUTCOME_OVERHEAD 120
-/* Beyond these bytes, a group keeps outcomes only while the budget has much room. */
+/* Once its outcomes take this many bytes, a group keeps more only while the budget has much
+ * room. */
 #define ASSURED_BYTES ((gsize) 1024 * 1024)
-/* A nack reaches this far into a backlog. A job lies deeper only after a restore. */
+/* A nack is applied only to a job among this many first entries of its backlog. A job that had
+ * started can lie deeper only after a restore. */
 #define NACK_DEPTH 1024
 
 typedef struct
@@ -30,11 +32,12 @@ typedef struct
   gboolean may_retry;
   gboolean is_release;
   guint delay_ms;
-  gsize size;  /* that is charged */
+  gsize size;  /* the bytes that are charged for it */
   char text[]; /* the result or the reason, and after its NUL the stack; each may be empty */
 } Outcome;
 
-/* A receipt of this run belongs to an attempt that the group has not forgotten. */
+/* Parses @text, and checks that it is a genuine receipt from before the last restart. The group
+ * cannot have forgotten an attempt that it has started since then. */
 static gboolean
 parse_earlier_receipt (const HwGroup *self, const char *text, HwReceipt *receipt)
 {
@@ -53,8 +56,8 @@ may_be_unfinished (const HwGroup *self, guint64 id)
            hw_unfinished_next (&self->groups->unfinished, id).id == id));
 }
 
-/* In an ordered queue the job has to run again if an earlier one does, or it would overtake that.
- */
+/* Whether the waiting job @id may end without running again. In an ordered queue it has to run
+ * again if an earlier job does, because it would otherwise overtake that job. */
 static gboolean
 may_end (const HwJobLevel *level, guint64 id)
 {
@@ -79,7 +82,7 @@ find_level (HwGroup *self, const HwEvent *event)
            : NULL;
 }
 
-/* @result: (nullable). */
+/* Ends the job of @event, which waits in @level, as done. @result: (nullable). */
 static void
 finish (HwJobLevel *level, const HwEvent *event, const char *result)
 {
@@ -116,7 +119,8 @@ keep (HwGroup *self, const Outcome *outcome, const char *text, const char *stack
     self->outcome_bytes + size <= ASSURED_BYTES ? HW_PRIORITY_LEASE : HW_PRIORITY_OPTIONAL;
   Outcome *kept = g_tree_lookup (self->outcomes, &outcome->id);
 
-  /* Only a failure that can be retried gives way to another one, and any to an acknowledgment. */
+  /* An ack replaces any kept nack, and a nack replaces only a nack that allows a retry. A kept ack
+   * is never replaced. */
   if ((kept != NULL && (!kept->is_nack || (outcome->is_nack && !kept->may_retry))) ||
       !hw_group_afford (self, HW_COST_UNSTORED, 0, size, priority, NULL))
     return;
@@ -132,8 +136,10 @@ keep (HwGroup *self, const Outcome *outcome, const char *text, const char *stack
   hw_groups_wake (self->groups);
 }
 
-/* Only the first entry of a backlog can become an HwJob, so those ahead of a failed job do too.
- * Returns: whether the outcome is settled. */
+/* Applies @outcome, or takes one step toward that. A nack needs an HwJob, and only the first entry
+ * of a backlog can become one. So each call turns one entry into an HwJob, until it reaches the job
+ * of the nack. Returns: TRUE if the outcome has been applied or cannot be, and FALSE if another
+ * call is needed. */
 static gboolean
 apply_step (HwGroup *self, const Outcome *outcome, const HwEvent *event)
 {

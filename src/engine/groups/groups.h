@@ -1,4 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* The interface of the consumer groups to the rest of the engine. private.h describes how this
+ * folder is organized. */
 #pragma once
 
 #include "base/tasks.h"
@@ -28,11 +30,13 @@ typedef struct _HwGroups HwGroups;
  */
 typedef struct _HwGroup HwGroup;
 
-/* A request for jobs, and one about selected jobs, that have not been answered yet. */
+/* An HwJobTake is a worker's request for jobs. An HwJobQuery is a request that lists, awaits,
+ * cancels or retries jobs. Both exist until they have been answered. */
 typedef struct _HwJobTake HwJobTake;
 typedef struct _HwJobQuery HwJobQuery;
 
-/* A request whose answer may come later. It is served at the time of the HwTasks. */
+/* A request, with its caller and the callback for the answer, which may come later. Functions that
+ * take an HwGroupCall read the current time from the HwTasks of the groups. */
 typedef struct
 {
   const HwCaller *caller;
@@ -47,8 +51,15 @@ typedef struct
 /* The reason and the stack of a nack are each shortened to this many bytes. */
 #define HW_REASON_MAX 4096
 
-/* The bytes of all unfinished events, the large backlogs of principals and, with a group by topic,
- * of buckets, the cause, why the budget refuses all publishes, and the last event that is included.
+/* The summary of the backlogs that the leader of a cluster bus shares with the other machines, so
+ * that they can refuse publishes when the bus is full. Its members are:
+ *
+ * - the bytes of all unfinished events
+ * - the large backlogs, by principal
+ * - the large backlogs by topic bucket (see unfinished.h), if there is a group by topic
+ * - a text that explains why the backlog exists
+ * - an error message, if the budget refuses all publishes
+ * - the id of the last event that these numbers include
  */
 #define HW_BACKLOGS_TYPE "(ta{st}ma{qt}smst)"
 
@@ -59,7 +70,7 @@ typedef void (*HwReportFunc) (
 /* The groups call these functions of their bus. */
 typedef struct
 {
-  void (*publish) (HwBus *bus, HwBatch *batch, HwInstant now); /* after hw_groups_defer() */
+  void (*publish) (HwBus *bus, HwBatch *batch, HwInstant now); /* resumes a deferred publish */
   void (*drained) (HwBus *bus); /* hw_groups_is_drained() has become true */
   HwReportFunc report;
 } HwGroupsHost;
@@ -72,7 +83,8 @@ void hw_groups_close (HwGroups *self, const GError *error);
 gboolean hw_groups_is_drained (const HwGroups *self);
 /* Ends all work, and saves the progress for the next start. Idempotent. */
 void hw_groups_stop (HwGroups *self);
-/* Stops and frees @self, and ends its requests with @error. Deferred publishes go on without it. */
+/* Stops and frees @self, and ends its requests with @error. Deferred publishes are handed back to
+ * the bus, which publishes them. */
 void hw_groups_discard (HwGroups *self, const GError *error);
 /* Precondition: @self is stopped. */
 void hw_groups_unref (HwGroups *self);
@@ -84,12 +96,12 @@ const GPtrArray *hw_groups_list (const HwGroups *self);
 /* Returns: (transfer none) (nullable). */
 HwGroup *hw_groups_find (const HwGroups *self, const char *name);
 
-/* Its strings live as long as @self has these options. */
+/* The strings in the result are borrowed, and stay valid until the options of @self change. */
 HwGroupInfo hw_group_describe (const HwGroup *self, HwInstant now);
 const HwGroupOptions *hw_group_get_options (const HwGroup *self);
 
-/* The next three either fail at once, or call `done` when the change is as durable as the bus,
- * maybe before they return. After an error, nothing has changed. */
+/* The next three functions either fail at once, or call `done` when the change is as durable as the
+ * bus, which may be before they return. After an error, nothing has changed. */
 
 /* Precondition: @options have passed hw_group_options_check(), and the name is free. `done` may be
  * NULL. Returns: (transfer none) (nullable). */
@@ -97,7 +109,7 @@ HwGroup *hw_groups_add (HwGroups *self,
                         HwGroupCall call,
                         const HwGroupOptions *options,
                         GError **error);
-/* Takes over the set @changed of @options. */
+/* Gives the group those @options whose bits are set in @changed; see hw_group_option_get_bit(). */
 gboolean hw_group_change (
   HwGroup *self, HwGroupCall call, const HwGroupOptions *options, guint64 changed, GError **error);
 gboolean hw_group_delete (HwGroup *self, HwGroupCall call, GError **error);
@@ -108,10 +120,10 @@ hw_group_option_get_bit (const char *key)
   return hw_field_get_bit (hw_fields_find (hw_group_option_fields, key), hw_group_option_fields);
 }
 
-/* FALSE with INVALID_PATTERN or INVALID_TYPE. */
+/* FALSE with INVALID_PATTERN or INVALID_TYPE, or with INVALID_OPTION for an invalid rate. */
 gboolean hw_group_options_check (const HwGroupOptions *options, GError **error);
-/* Compares the set @given of @options with the group. FALSE with GROUP_EXISTS if one differs that
- * cannot change. @changed: (out): the set of those that differ and can. */
+/* Compares the group with those @options whose bits are set in @given. Fails with GROUP_EXISTS if
+ * an immutable option differs. @changed: (out): the bits of the other options that differ. */
 gboolean hw_group_compare (const HwGroup *self,
                            const HwGroupOptions *options,
                            guint64 given,
@@ -121,36 +133,41 @@ HwGroupCounts hw_group_get_counts (const HwGroup *self, HwInstant now);
 const HwOwner *hw_group_get_owner (const HwGroup *self);
 /* Returns: (transfer none) (nullable): the caller who has set `report_to`, see hw_caller_save(). */
 GVariant *hw_group_get_reporter (const HwGroup *self);
-/* These end the takes and the queries whose permission has ended. */
+/* These two functions fail the takes and the queries whose callers have lost their permission. */
 void hw_group_review (HwGroup *self, const HwRights *rights);
 void hw_groups_review_queries (HwGroups *self, const HwRights *rights);
 
 /* --- Jobs ------------------------------------------------------------------------------------ */
 
-/* @worker: (nullable): names the process that holds the jobs, across its requests. Without a name,
- * each request counts as a worker of its own. `done` is called exactly once, from hw_engine_run(),
- * unless the take is cancelled. Its errors are CLOSED, NO_SUCH_GROUP, NOT_AUTHORIZED and
- * UNAVAILABLE. Returns: (nullable) (transfer none): valid until then; NULL with BUSY. */
+/* Asks for jobs. @worker: (nullable): names the process that holds the jobs, across its requests.
+ * Without a name, each request counts as a worker of its own.
+ *
+ * `done` is called exactly once, from hw_engine_run(), unless the take is cancelled. Its errors are
+ * CLOSED, NO_SUCH_GROUP, NOT_AUTHORIZED and UNAVAILABLE. Returns: (nullable) (transfer none): the
+ * take, which is valid until `done` is called; NULL with BUSY. */
 HwJobTake *hw_group_take (HwGroup *self, HwGroupCall call, const char *worker, GError **error);
-/* The client has gone. Jobs that were collected for it are released. */
+/* Frees a take whose client has gone, and releases the jobs that were collected for it. */
 void hw_take_cancel (HwJobTake *self, HwInstant now);
-/* Releases the jobs of the take with that `delivery`, whose reply has not arrived. It may have been
- * served before a restart. */
+/* Releases the jobs of the take whose request had the number @delivery, because the reply has not
+ * reached the worker. The take may have been served before a restart. */
 void hw_group_recall (HwGroup *self, guint64 delivery, HwInstant now);
 
-/* The next three change nothing and fail with INVALID_OPTION if a receipt is malformed, or with
- * INVALID_DATA for text that is not JSON. A receipt that no longer applies is ignored. */
+/* The next three functions change nothing and fail with INVALID_OPTION if a receipt is malformed,
+ * or with INVALID_DATA for text that is not JSON. A receipt that no longer applies is ignored. */
 gboolean hw_group_ack (HwGroup *self, const HwRequest *request, GError **error);
 gboolean hw_group_nack (HwGroup *self, const HwRequest *request, GError **error);
-/* @worker: (nullable): becomes the holder, which restores that link after a restart. */
+/* Extends leases and records progress. @worker: (nullable): becomes the holder of the jobs, which
+ * is how a group learns again after a restart which worker has which job. */
 gboolean hw_group_extend (HwGroup *self, HwGroupCall call, const char *worker, GError **error);
 
 guint hw_group_count_leases (const HwGroup *self, const char *worker);
-/* The worker of that name has died. Cancel its takes first. @held_several: in all its groups. */
+/* Fails or releases the jobs of @worker, which has died. Cancel its takes first. @held_several:
+ * whether it held more than one job, counted over all its groups. */
 void hw_group_abandon (HwGroup *self, const char *worker, gboolean held_several, HwInstant now);
 
 /* Lists, cancels or retries jobs, or waits for reports, and takes over the members of @selection. A
- * page has at most 1 MiB, or a single job. `done` and the result are as for a take. */
+ * page has at most 1 MiB, or a single job. `done` is called as for hw_group_take(), and the
+ * returned query is valid until then. */
 HwJobQuery *hw_groups_query (HwGroups *self,
                              HwGroupCall call,
                              HwSelection *selection,
@@ -159,34 +176,43 @@ void hw_job_query_cancel (HwJobQuery *self);
 
 /* --- Events ---------------------------------------------------------------------------------- */
 
+/* Whether publishes are being deferred, because a scan has yet to count the backlogs or earlier
+ * deferred publishes are still waiting. */
 gboolean hw_groups_is_counting (const HwGroups *self);
-/* Takes @batch, (transfer full), if the backlogs are being counted. It is published afterwards. */
+/* Takes @batch, (transfer full), and returns TRUE if the backlogs are being counted. The batch is
+ * then published afterwards, or refused if it cannot wait. */
 gboolean hw_groups_defer (HwGroups *self, HwBatch *batch, HwInstant now);
 /* FALSE with BUS_FULL, TOO_LARGE or INVALID_OPTION if `when-full=refuse` rules out @batch. */
 gboolean hw_groups_check_room (HwGroups *self, const HwBatch *batch, GError **error);
-/* The same on a machine that has only the `backlogs` of @log, which may be NULL. */
+/* Like hw_groups_check_room(), for a machine that does not lead the cluster bus. It judges by the
+ * `backlogs` of @log, which the leader has shared and which may be NULL. */
 gboolean hw_backlogs_check_room (HwLog *log, const HwBatch *batch, GError **error);
-/* Returns: (transfer floating) (nullable): those backlogs; NULL unless the bus is a queue. */
+/* Returns: (transfer floating) (nullable): the HW_BACKLOGS_TYPE for the leader to share; NULL
+ * unless the bus has `when-full=refuse`. */
 GVariant *hw_groups_share_backlogs (HwGroups *self);
-/* Begins or ceases to count @batch as backlog on its way into the log. */
+/* Begins or ceases to count @batch as backlog while it is on its way into the log, so that later
+ * publishes are not promised the same room. */
 void hw_backlogs_reserve (HwLog *log, HwBatch *batch, gboolean is_reserved);
 
-/* The log has got @event. A seed event only takes its id. */
+/* Passes @event, which has just entered the log, to the groups. A seed event does not become a job,
+ * so the groups only skip its id. */
 void hw_groups_offer (HwGroups *self, HwEvent *event, gboolean is_seed, HwInstant now);
-/* @event is about to leave a log that is only in memory. */
+/* Lets the log hold @event if a group still needs it. Call this when the event is about to leave a
+ * log that is only in memory. */
 void hw_groups_hold (HwGroups *self, HwEvent *event);
 /* Whether some group has not finished the event @id, or has not examined it yet. */
 gboolean hw_groups_need (const HwGroups *self, guint64 id);
 /* FALSE with QUOTA_EXCEEDED if the owners cannot pay for the events of their jobs in flight. */
 gboolean hw_groups_check_move_into_memory (HwGroups *self, GError **error);
-/* A change to @options has been accepted. Charges what it will cost. */
+/* Announces that a change of the bus to @options has been accepted. The groups are charged at once
+ * for the memory that they will need if the bus leaves the disk. */
 void hw_groups_expect (HwGroups *self, const HwBusOptions *options);
 /* The options of the log have changed, or are about to change to @options. */
 void hw_groups_configure (HwGroups *self, const HwBusOptions *options);
 
 /* The size of the events that the groups need, or an estimate during a scan. */
 guint64 hw_groups_measure_unfinished (const HwGroups *self);
-/* Loses one held job of a bus in memory. FALSE if there is none to lose. */
+/* Frees memory by losing one held job of a bus in memory. FALSE if there is no such job. */
 gboolean hw_groups_shed (HwGroups *self);
 
 /* Call this about once a second. */
@@ -198,24 +224,26 @@ void hw_groups_tick (HwGroups *self, HwInstant now);
 typedef void (*HwRecordFunc) (const char *name, char *text, gpointer user_data);
 
 /* While the groups are paused, they change nothing by themselves, so their records can be loaded or
- * copied over several turns. They must get no requests meanwhile. @error ends those that wait.
- * Returns: FALSE if they are too busy to pause; try again later. */
+ * copied over several turns of the main loop. They must get no requests meanwhile, and the requests
+ * that are waiting end with @error. Returns: FALSE if the groups are too busy to pause; try again
+ * later. */
 gboolean hw_groups_pause (HwGroups *self, const GError *error);
 void hw_groups_unpause (HwGroups *self);
 gboolean hw_groups_is_paused (const HwGroups *self);
 /* Passes all changes to the store now. */
 void hw_groups_flush_now (HwGroups *self);
 /* Returns: the first event from @id on that retention has passed and a job needs, or else @end_id.
- * @end_id: (out): the groups know that for all events below it. */
+ * @end_id: (out): the first id that retention has not passed or that a group has yet to examine.
+ * The search ends there. */
 guint64 hw_groups_next_held (const HwGroups *self, guint64 id, guint64 *end_id);
 
-/* Takes one stored record. The definitions of the groups come first. */
+/* Loads one stored record. The definitions of the groups must be loaded before other records. */
 void hw_groups_load (HwGroups *self, const char *name, const char *text);
-/* All records have been loaded. */
+/* Starts the groups, once all their records have been loaded. */
 void hw_groups_resume (HwGroups *self, HwInstant now);
-/* Passes a slice of the progress of all groups to @put, with NULL for a record to delete. Later
- * calls also pass what has changed since, until hw_groups_configure(). Returns: TRUE if that was
- * all. */
+/* Passes a slice of the progress records of all groups to @put, with NULL as the text of a record
+ * to delete. Later calls also pass what has changed in the meantime, until hw_groups_configure() is
+ * called. Returns: TRUE if nothing is left to pass. */
 gboolean hw_groups_save (HwGroups *self, HwRecordFunc put, gpointer user_data);
 void hw_groups_save_definitions (HwGroups *self, HwRecordFunc put, gpointer user_data);
 

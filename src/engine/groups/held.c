@@ -5,7 +5,8 @@
 
 #include "engine/groups/changes.h"
 
-/* Bytes of an event in the file beside its envelope, and of the row that a gap before it takes. */
+/* The bytes that an event takes in the database beside its envelope, and those of the further row
+ * that it needs if the event before it has been deleted. */
 #define EVENT_DISK 24
 #define ROW_DISK   72
 
@@ -61,8 +62,9 @@ hw_measure_unfinished (guint64 n, guint64 bytes)
                    .disk = (gint64) (bytes + n * EVENT_DISK + MIN (n, 1) * ROW_DISK) };
 }
 
-/* The history of a bus that drops can be deleted, so only its held events count. A queue pays for
- * their rows in advance, because it cannot refuse what retention does later. */
+/* The history of a dropping bus can be deleted at any time, so only its held events are charged. A
+ * refusing bus is charged for all unfinished events and their rows in advance, because it has to
+ * hold them when retention passes them later, and cannot refuse them then. */
 void
 hw_groups_charge (HwGroups *self)
 {

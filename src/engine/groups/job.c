@@ -18,17 +18,18 @@
 
 #define RETRY_FACTOR 4
 
-/* Bytes that malloc() takes beside a string, and that a GRefString takes besides. */
+/* The bytes that malloc() takes beside a string, and the further bytes of a GRefString. */
 #define TEXT_OVERHEAD       24
 #define REF_STRING_OVERHEAD 32
 
-/* After a start, the worker of a job has this long to say that it ended in time. If it extends the
- * lease instead, or if headwayd has stalled, the acknowledgment may still be on its way. */
+/* After a restart, a job may be past its timeout although its worker finished in time. The worker
+ * has RETURN_US to say so. If it extends the lease instead, or if headwayd has stalled, an
+ * acknowledgment may still be on its way, and gets up to SETTLE_US to arrive. */
 #define RETURN_US (30 * G_TIME_SPAN_SECOND)
 #define SETTLE_US (2 * G_TIME_SPAN_SECOND)
 
-/* Tokens within this distance after the token of a job belong to later attempts in the same run.
- */
+/* A token that is at most this far after the token of a job is taken to belong to a later attempt
+ * in the same run of headwayd. */
 #define LATER_TOKENS (1u << 22)
 
 /* --- States ---------------------------------------------------------------------------------- */
@@ -68,14 +69,15 @@ set_waiting (HwJob *self, gboolean is_waiting)
   hw_tree_set (group->jobs->waiting, self, self, is_waiting);
   if (!self->is_suspect)
     return;
-  /* The wait of the others counts from the start of this one. */
+  /* Restart the clock when a suspect job stops waiting, and when the first one begins to wait.
+   * take.c starts a suspect job beside other jobs only if none has started for a long time. */
   if (!is_waiting || group->jobs->n_suspects == 0)
     group->jobs->suspects_since_us = hw_groups_get_time (group->groups).monotonic_us;
   group->jobs->n_suspects += is_waiting ? 1 : -1;
 }
 
-/* Enters the job into the lists and counters of its state, or with a @sign of -1 takes it out. Its
- * members change only in between. */
+/* Adds the job to the lists and counters of its state, or with a @sign of -1 removes it from them.
+ * The members that these depend on may change only between a removal and the next addition. */
 static void
 count (HwJob *self, int sign)
 {
@@ -131,15 +133,22 @@ get_outage_ms (const HwGroups *groups)
   return hw_log_is_led_here (groups->log) ? groups->log->cluster.contact->outage_ms : 0;
 }
 
-/* Sets the timer again if the worker has had no chance to be in time. @min_ms: a shorter outage is
- * no excuse. */
+/* Called when the lease or the timeout of a job has run out. If the worker has had no chance to
+ * answer in time, this sets the timer again and returns TRUE. There are three such cases:
+ *
+ * - headwayd has stalled, so the answer may be waiting to be read. The job gets a short grace.
+ * - The groups are paused, or the leader has no contact with the database, through which requests
+ *   arrive. The timer is checked again soon.
+ * - The leader has been without that contact for more than @min_ms since the lease began. The lease
+ *   begins again, and the outage does not count toward the timeout.
+ */
 static gboolean
 is_excused (HwJob *self, guint32 min_ms, HwInstant now)
 {
   HwGroups *groups = self->queue->group->groups;
   gint64 late_us = now.monotonic_us - self->task.timer.at_us;
 
-  /* Only once, or no attempt would end in a headwayd that is always late. */
+  /* The grace is given only once, or no attempt would end in a headwayd that is always late. */
   if (hw_task_has_stalled (groups->tasks, &self->task) && !self->has_grace && !self->is_settling)
     {
       self->has_grace = TRUE;
@@ -165,7 +174,7 @@ on_lease_expired (gpointer owner, HwInstant now)
 
   if (is_excused (self, self->lease_ms / 4, now))
     return;
-  /* Any of the jobs that the worker held may have stopped it. */
+  /* If the worker held several jobs, any of them may have stopped it, so this job is suspect. */
   self->is_suspect |= !self->is_isolated && self->worker != NULL && self->worker->has_held_several;
   fail (self, "lease_expired", NULL);
 }
@@ -177,7 +186,7 @@ on_timeout (gpointer owner, HwInstant now)
     fail (owner, "timeout", NULL);
 }
 
-/* The record stays as it is, because a start finds that the pause is over. */
+/* The record need not be written, because loading it shows that the pause is over. */
 static void
 on_retry_due (gpointer owner, HwInstant now)
 {
@@ -188,11 +197,13 @@ on_retry_due (gpointer owner, HwInstant now)
   enter (self);
 }
 
+/* Sets the timer for the state of the job: to the timeout or the end of the lease, whichever comes
+ * first, or to the end of the pause before a retry. */
 static void
 arm_timer (HwJob *self)
 {
   HwTasks *tasks = self->queue->group->groups->tasks;
-  /* The clock may have been set back since a stored pause began. */
+  /* The pause is limited, because the clock may have been set back since a stored pause began. */
   gint64 pause_ms = self->state == HW_JOB_RETRYING
                       ? CLAMP (self->time_ms - get_time_ms (self), 0, HW_LEASE_MS_MAX)
                       : 0;
@@ -205,7 +216,8 @@ arm_timer (HwJob *self)
     hw_tasks_add (tasks, &self->task, MAX (end_us, tasks->now.monotonic_us), on_timeout, self);
   else if (hw_job_has_lease (self))
     hw_tasks_add (tasks, &self->task, self->renewed_us + lease_us, on_lease_expired, self);
-  /* A leader counts by the clock of the database, which moves with the monotonic one. */
+  /* A postponed job is due by the wall clock. A leader uses the clock of the database instead,
+   * which advances with the monotonic clock, so it takes the next branch. */
   else if (self->state == HW_JOB_RETRYING && self->facts.is_postponed &&
            !hw_log_is_in_cluster (self->queue->group->groups->log))
     hw_tasks_add_real (tasks, &self->task, self->time_ms * 1000, on_retry_due, self);
@@ -216,6 +228,7 @@ arm_timer (HwJob *self)
     hw_tasks_cancel (tasks, &self->task);
 }
 
+/* Begins the lease again, moves the timeout by any outage of the cluster, and sets the timer. */
 static void
 renew (HwJob *self)
 {
@@ -274,8 +287,9 @@ measure_text (const char *text)
   return text != NULL ? (gint64) strlen (text) + TEXT_OVERHEAD : 0;
 }
 
-/* Does nothing if it is known already. @topic: (nullable). Consecutive jobs often have the same
- * topic, and a copy for each would cost a twentieth of the rate. */
+/* Sets the origin of the job, unless it is known already. @topic: (nullable). Consecutive jobs
+ * often have the same topic and then share one string, because a copy for each would lower the
+ * throughput by a twentieth. */
 static void
 set_origin (HwJob *self, HwPrincipal *principal, const char *topic)
 {
@@ -335,7 +349,7 @@ set_state (HwJob *self, HwJobState state)
       set_worker (self, NULL);
       hw_job_set_progress (self, NULL);
     }
-  /* The held jobs may now exceed their capacity. */
+  /* The job now counts toward the space for held jobs, so retention.c may have to lose some. */
   if (self->rank != NULL)
     hw_groups_wake (self->queue->group->groups);
 }
@@ -468,8 +482,9 @@ hw_job_new (HwJobLevel *level)
   return add_job (job);
 }
 
-/* If the tokens of this run lay shortly before @stored_token, that attempt would seem to be later
- * than them after the next restart. */
+/* Moves the tokens of this run away from @stored_token, unless one has been issued already. If they
+ * lay shortly before it, hw_job_has_forgotten() would take the stored attempt for a later one after
+ * the next restart. */
 static void
 avoid_token (HwJobs *jobs, guint32 stored_token)
 {
@@ -491,7 +506,8 @@ hw_job_load (HwGroup *group, const HwJob *stored)
   job.is_unconfirmed = TRUE;
   job.outage_ms = get_outage_ms (group->groups);
   job.started_us = now.monotonic_us;
-  /* Version 0.2 has not stored when a job started, and the time without a leader does not count. */
+  /* The time since the stored start counts toward the timeout, with two exceptions: version 0.2 did
+   * not store when a job started, and in a cluster the time without a leader must not count. */
   if (!job.has_old_receipt && !hw_log_is_led_here (group->groups->log))
     job.started_us -= MAX (now.real_us - job.time_ms * 1000, 0);
   avoid_token (group->jobs, job.token);
@@ -511,8 +527,11 @@ move (HwJob *self, HwJobQueue *queue)
   enter (self);
 }
 
-/* A dead letter would keep its queue for ever, and a shared queue keeps its keys from getting their
- * own. It needs one only to tell whether its topic has a newer job, or whose job is to be lost. */
+/* Moves a failed job to `unassigned`, if it can do without its queue. It would otherwise keep the
+ * queue alive for ever, and as long as a shared queue exists, its principals or topics cannot get
+ * queues of their own. A failed job stays only in a queue that is not shared, and only if
+ * `newest-only` has to look for a newer job there, or a dropping bus has to rank the job by its
+ * queue. */
 static void
 unassign_dead_letter (HwJob *self)
 {
@@ -582,6 +601,9 @@ end (HwJob *self, HwJobEnd how)
   hw_group_notify (queue->group, id, hw_job_end_get_status (how));
 }
 
+/* Counts the job as done. If the receipt is that of an earlier attempt, a later attempt may still
+ * be running. In an ordered group the job then stays as ACKED_LATE until that attempt ends, so that
+ * the next job of its queue does not start beside it. */
 static void
 ack (HwJob *self, gboolean holds_lease, const char *result)
 {
@@ -611,7 +633,8 @@ hw_job_ack (HwGroup *group, const char *receipt, const char *result)
   gboolean holds_lease;
   HwJob *self = find_by_receipt (group, receipt, &holds_lease);
 
-  /* A job that has never started here lacks the origin for its result and its report. */
+  /* A job that has never started here lacks the origin for its result and its report. The caller
+   * passes such an ack to forgotten.c, which reads the event first. */
   if (self == NULL || (self->facts.attempts == 0 && self->facts.origin.topic == NULL))
     return FALSE;
   ack (self, holds_lease, result);
@@ -635,7 +658,7 @@ hw_job_lose (HwJob *self)
   end (self, is_done ? HW_END_DONE : HW_END_LOST);
 }
 
-/* The counter `done` includes discarded dead letters. */
+/* A failed job that is cancelled counts as discarded, and the counter `done` includes those. */
 static void
 end_cancelled (HwJob *self)
 {
@@ -661,8 +684,9 @@ hw_job_cancel (HwJob *self, const char *topic)
     end_cancelled (self);
 }
 
-/* A shared queue has other topics too, so it cannot tell. @job: (nullable): NULL for the first of
- * the backlog. */
+/* Whether the group has `newest-only`, and @queue has or had a newer job than @job. This never
+ * holds in a shared queue, whose newer jobs may have other topics. @job: (nullable): NULL for the
+ * first entry of the backlog. */
 static gboolean
 is_superseded (const HwJobQueue *queue, const HwJob *job)
 {
@@ -733,7 +757,8 @@ replace_reason (HwJob *self, const char *cause, const char *trace)
   hw_reasons_set (group, &self->stack, stack);
 }
 
-/* @cause, @nack: (nullable). */
+/* Ends the attempt as a failure. The job is retried after a pause, unless it has no attempt left or
+ * @nack rules that out. @cause, @nack: (nullable). */
 static void
 fail (HwJob *self, const char *cause, const HwRequest *nack)
 {
@@ -786,7 +811,7 @@ hw_job_nack (HwJob *self, const HwRequest *request)
       hw_job_release (self);
       return;
     }
-  /* The worker has survived this job. */
+  /* The worker has survived this job, so the job is no longer suspect. */
   self->is_suspect = FALSE;
   if (request->is_release)
     postpone (self, request);
@@ -794,8 +819,9 @@ hw_job_nack (HwJob *self, const HwRequest *request)
     fail (self, request->reason, request);
 }
 
-/* Tokens count up from a random one in each run, so only those of one run can be compared. Records
- * before version 0.5 have a token only with a lease. */
+/* Tokens count up from a random number in each run of headwayd, so only those of one run can be
+ * compared. A record from before version 0.5 has a token only if the job has a lease. Without a
+ * token, only a job that shows no sign of an earlier attempt qualifies. */
 gboolean
 hw_job_has_forgotten (const HwJob *self, guint32 token)
 {
@@ -821,7 +847,9 @@ hw_job_nack_forgotten (HwJob *self, HwOrigin origin, guint32 token, const HwRequ
   hw_job_nack (self, request);
 }
 
-/* Nobody knows which of several jobs is to blame, unless one was there the last time too. */
+/* If the worker held several jobs, nobody knows which one has killed it. They are then released
+ * without using an attempt, and become suspect. The attempt does count for a job that was the only
+ * one, that was already suspect, or that is isolated and so cannot become suspect. */
 void
 hw_job_abandon (HwJob *self, gboolean held_several)
 {

@@ -9,11 +9,11 @@
 #include "engine/groups/reports.h"
 #include "engine/groups/watches.h"
 
-/* One old job holds down the ack floor. While that keeps this many idle queues, jobs are recorded
- * as finished, which takes far less than their queues. */
+/* A single old job keeps the ack floor low, and with it idle queues pinned. Once this many are
+ * pinned, finished jobs get marks instead, which take far less space than their queues would. */
 #define PINNED_MAX 256
 
-/* Bytes of a level. The cost of a queue includes that of priority 0. */
+/* The bytes of a level. The cost of a queue already includes its level of priority 0. */
 #define LEVEL_MEMORY 208
 
 /* Returns: (nullable). */
@@ -27,7 +27,8 @@ get_level (const HwJobQueue *self, int priority)
   return level;
 }
 
-/* A job that is older than the level of its priority has come while there was no room for that. */
+/* If a job is older than the first entry in the level of its priority, it arrived when the budget
+ * had no room for that level, and so waits in level 0. */
 HwJobLevel *
 hw_job_queue_find_level (const HwJobQueue *self, const HwEvent *event)
 {
@@ -36,8 +37,9 @@ hw_job_queue_find_level (const HwJobQueue *self, const HwEvent *event)
   return level != NULL && level->backlog.first.id <= event->id ? level : get_level (self, 0);
 }
 
-/* A level costs as much as dozens of waiting jobs, and the owner of the group pays for it. So, like
- * a queue of its own, it must not use up the room that the jobs of other publishers need. */
+/* Returns: the priority of the level for @event, which is 0 if the budget has little room for a new
+ * level. A level costs as much as dozens of waiting jobs, and the owner of the group pays for it.
+ * Like a new queue, it must not use up the room that the jobs of other publishers need. */
 static int
 choose_priority (HwJobQueue *self, const HwEvent *event)
 {
@@ -98,7 +100,9 @@ hw_job_queue_push (HwJobQueue *self, const HwEvent *event)
   return level;
 }
 
-/* A dead letter may have outlived the queue whose dispatched id had covered it. */
+/* A job needs a mark if it was cancelled, or if neither the dispatched id nor the ack floor covers
+ * it. The latter happens to an urgent job, and to a failed job that has outlived the queue whose
+ * dispatched id had covered it. */
 void
 hw_job_queue_note_end (HwJobQueue *self, guint64 id, HwJobEnd end)
 {
@@ -114,7 +118,8 @@ hw_job_queue_note_end (HwJobQueue *self, guint64 id, HwJobEnd end)
     self->unrecorded_id = MAX (self->unrecorded_id, id);
 }
 
-/* Pops the first entry of @backlog, which is or was that of @self, if its job has ended. */
+/* Pops the first entry of @backlog if its job has ended, and returns whether it has. @backlog is
+ * that of @self, or the old one during compact(). */
 static gboolean
 skip_ended (HwJobLevel *self, HwBacklog *backlog)
 {
@@ -178,7 +183,8 @@ hw_job_level_drop (HwJobLevel *self, gboolean is_lost)
   hw_group_notify (queue->group, id, HW_STATUS_UNKNOWN);
 }
 
-/* The first entry stays, and so does the key of `backlogs` that points to it. */
+/* Rebuilds the backlog without the entries whose jobs have ended. The first entry is never one of
+ * them, so the key in `backlogs` that points to its id stays valid. */
 static void
 compact (HwJobLevel *self)
 {
@@ -193,7 +199,8 @@ compact (HwJobLevel *self)
       }
 }
 
-/* A backlog cannot lose an entry in its middle, so such an entry is skipped later. */
+/* An entry cannot be removed from the middle of a backlog, so it stays there and is skipped
+ * later. */
 void
 hw_job_level_end (HwJobLevel *self, guint64 id, HwJobEnd end)
 {

@@ -1,25 +1,28 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* The backlogs of a queue, one for each priority in use. An urgent job leaves before older ones, so
- * the dispatched id of the queue cannot cover it. Its own record does that while it is unfinished,
- * and then a mark. Older releases read both in the same way. */
+/* The backlogs of a queue: one level for each priority in use.
+ *
+ * An urgent job leaves its backlog before older jobs do, so the dispatched id of the queue cannot
+ * advance past it. What keeps a scan from adding that job again is its own record while it is
+ * unfinished, and its mark (finished.h) afterwards. Older releases read both in the same way. */
 #pragma once
 
 #include "engine/groups/queue.h"
 
-/* Returns: (nullable). */
+/* Returns: (nullable): the level in which the job of @event waits, if it waits in @self. */
 HwJobLevel *hw_job_queue_find_level (const HwJobQueue *self, const HwEvent *event);
-/* Returns: (transfer none): the level that has got it. */
+/* Appends the job of @event to a backlog. Returns: (transfer none): the level of that backlog. */
 HwJobLevel *hw_job_queue_push (HwJobQueue *self, const HwEvent *event);
-/* The job @id has left the queue. */
+/* Notes that the job @id of this queue has ended, and gives it a mark if it needs one. */
 void hw_job_queue_note_end (HwJobQueue *self, guint64 id, HwJobEnd end);
 
-/* All of the following free the level with its last entry. */
+/* All of the following functions free the level when they remove its last entry. */
 
-/* The caller takes over the reference to the event. */
+/* Removes the first entry. The caller takes over its reference to the event; see held.h. */
 void hw_job_level_pop (HwJobLevel *self);
 /* Drops the first job. @is_lost: counts it as lost. */
 void hw_job_level_drop (HwJobLevel *self, gboolean is_lost);
-/* Precondition: the job @id waits in it. @end: done or cancelled. */
+/* Ends the job @id, which must be waiting in @self. @end: done or cancelled. */
 void hw_job_level_end (HwJobLevel *self, guint64 id, HwJobEnd end);
-/* Likewise, with a report. @topic: (nullable) unless the group reports. */
+/* Cancels the job @id in the same way, and reports that. @topic: (nullable) unless the group sends
+ * reports. */
 void hw_job_level_cancel (HwJobLevel *self, guint64 id, const char *topic);

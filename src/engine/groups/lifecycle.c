@@ -28,11 +28,11 @@ typedef enum
 typedef struct
 {
   HwGroups *groups; /* owned */
-  HwGroup *group;   /* borrowed: its `n_commits` keeps it */
+  HwGroup *group;   /* borrowed: the group is not freed while its `n_commits` is above 0 */
   Kind kind;
-  GVariant *former;          /* owned: its definition before */
+  GVariant *former;          /* owned: the definition before the change */
   GVariant *former_reporter; /* owned, nullable */
-  HwGroupCall call;          /* only for `done`, (nullable) */
+  HwGroupCall call;          /* only its `done`, which may be NULL, and `user_data` are used */
 } Change;
 
 void
@@ -137,7 +137,8 @@ on_committed (const GError *error, gpointer user_data)
   hw_groups_release (groups);
 }
 
-/* Returns: (transfer full): remembers @group as it is now. */
+/* Returns: (transfer full): a Change that remembers the present definition of @group, for
+ * undo(). */
 static Change *
 begin_change (HwGroup *group, Kind kind, HwGroupCall call)
 {
@@ -151,7 +152,8 @@ begin_change (HwGroup *group, Kind kind, HwGroupCall call)
   return g_memdup2 (&change, sizeof change);
 }
 
-/* @self: (transfer full). A bus in memory works on while the disk fails, so it does not wait. */
+/* @self: (transfer full). A bus in memory has to keep working while the disk fails, so there the
+ * definition is written without waiting for the result. */
 static void
 commit (Change *self)
 {
@@ -172,7 +174,8 @@ save_reporter (const HwGroupOptions *options, const HwCaller *caller)
            : NULL;
 }
 
-/* @what: the outcome of a refusal. */
+/* Checks that the store works, and that no group called @name is being deleted. @what: ends the
+ * error message of a failing store, and says what is not done. */
 static gboolean
 check_changeable (const HwGroups *self, const char *name, const char *what, GError **error)
 {
@@ -188,7 +191,7 @@ check_changeable (const HwGroups *self, const char *name, const char *what, GErr
   return FALSE;
 }
 
-/* Returns: FALSE. */
+/* Adds the owners with the most groups to @error. Returns: FALSE. */
 static gboolean
 blame_owners (const HwGroups *groups, GError **error)
 {
@@ -204,7 +207,9 @@ blame_owners (const HwGroups *groups, GError **error)
   return hw_holdings_blame (&owners, HW_CULPRIT_CLIENT, groups->log->name, "", error);
 }
 
-/* The backlogs of a new group come with its scan, so those of other new ones are not paid yet. */
+/* Checks the limit on groups, and that the owner can pay for the new group and its backlog. A
+ * backlog is charged only as the scan finds it. The estimate therefore also includes the backlogs
+ * of the owner's other groups that are still scanning. */
 static gboolean
 check_quota (HwGroup *self, gboolean may_all, GError **error)
 {
@@ -224,7 +229,8 @@ check_quota (HwGroup *self, gboolean may_all, GError **error)
   cost.memory += hw_group_measure (self, HW_COST_BACKLOG,
                                    MIN (n_events, log->last_id - self->start_id) * n_scans, 0)
                    .memory;
-  /* Only a group can empty a queue that has filled the disk. */
+  /* The first group of a refusing bus is allowed even on a full disk, because only a group can
+   * empty the bus. */
   if (groups->refuses && share.all == 1)
     cost.disk = cost.bus_disk = 0;
   if (!hw_share_check (&share, may_all, HW_ERROR_QUOTA_EXCEEDED, error))
@@ -262,7 +268,7 @@ hw_groups_add (HwGroups *self, HwGroupCall call, const HwGroupOptions *options, 
   hw_groups_interrupt_waiters (self);
   hw_group_begin_scan (group, FALSE);
   hw_groups_review_unclaimed (self);
-  /* A short log is counted before the creator sees the group. */
+  /* Scan the first slice now, so that the reply has the right counts if the log is short. */
   hw_groups_scan (self);
   hw_group_put_definition (group);
   hw_group_touch (group);
@@ -278,7 +284,8 @@ hw_group_change (
   GVariant *reporter = NULL;
   Change *change;
 
-  /* Even without a change, the answer must not show one that may yet be undone. */
+  /* A request that changes nothing is answered at once, unless a commit is in progress. The answer
+   * would then show options that may yet be undone, so it waits for a commit of its own. */
   if (changed == 0 && self->n_commits == 0)
     {
       call.done (&(HwReply){ hw_group_describe (self, self->groups->tasks->now) }, NULL,

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* Creating, changing and deleting a group take effect with the commit of its definition, and are
- * undone if that fails. The jobs and records of a deleted group are then freed in slices. If
- * headwayd stops meanwhile, the next start deletes the records that have no definition. */
+/* Creates, changes and deletes groups. Each of these takes effect with the commit of the group's
+ * definition, and is undone if that fails. The jobs and records of a deleted group are then freed
+ * in slices. If headwayd stops meanwhile, it deletes the records that have no definition when it
+ * next starts. */
 #pragma once
 
 #include "engine/groups/private.h"

@@ -3,11 +3,14 @@
 
 #include "engine/groups/order.h"
 
-/* A shared queue serves many keys. If the group has at least MIXED_QUEUES_MIN queues, such a queue
- * may hold MIXED_WEIGHT times as many leases as the others while its jobs have different keys. */
+/* A shared queue serves many principals or topics. If the group has at least MIXED_QUEUES_MIN
+ * queues, a shared queue may therefore hold MIXED_WEIGHT times as many leases as other queues, for
+ * as long as its consecutive jobs have different keys. */
 #define MIXED_QUEUES_MIN 64
 #define MIXED_WEIGHT     4
 
+/* After this many consecutive starts that overtake a less urgent job, one start ignores
+ * priorities. */
 #define PASSING_STARTS_MAX 8
 
 /* --- Within a queue --------------------------------------------------------------------------- */
@@ -23,7 +26,7 @@ compare_jobs (gconstpointer a, gconstpointer b)
   return (first->id > second->id) - (first->id < second->id);
 }
 
-/* @tree: (nullable). Returns: (nullable): its most urgent job, or else its oldest. */
+/* @tree: (nullable). Returns: (nullable): its most urgent job, or with @is_by_age its oldest. */
 static HwJobFacts *
 peek_waiting (GTree *tree, gboolean is_by_age)
 {
@@ -46,8 +49,9 @@ get_priority (HwNextJob next)
   return next.job != NULL ? next.job->priority : next.level->priority;
 }
 
-/* Postponed jobs can become due in masses and again and again, so they get only every second start,
- * also among the starts that ignore priorities. */
+/* Whether the postponed job @due starts before @other. Postponed jobs can become due in large
+ * numbers and again and again, which would starve the other jobs. They therefore get at most every
+ * second start, and also at most every second one of the starts that ignore priorities. */
 static gboolean
 is_turn_of_due (const HwJobQueue *self, const HwJobFacts *due, HwNextJob other, gboolean is_by_age)
 {
@@ -75,7 +79,8 @@ find_next (const HwJobQueue *self, gboolean is_by_age)
   return next.job != NULL ? (HwNextJob){ next.job } : next;
 }
 
-/* Precondition: it has a waiting job. */
+/* Returns: the lowest priority among the waiting jobs of the queue, or HW_JOB_PRIORITY_MAX if it
+ * has none. */
 static int
 find_lowest (const HwJobQueue *self)
 {
@@ -150,7 +155,9 @@ find_next_rank (const HwJobQueue *self, gboolean is_suspect)
   return node != NULL ? g_tree_node_value (node) : NULL;
 }
 
-/* The first queue of a rank has the fewest leases. So if it is at the limit, all of them are. */
+/* The first queue of each rank has the fewest leases in that rank. If it is at
+ * `max-running-per-queue`, all queues of the rank are, and the search goes on with the next
+ * rank. */
 HwJobQueue *
 hw_order_peek (const HwGroup *group, gboolean is_suspect)
 {
@@ -189,7 +196,8 @@ count_lowest (const HwJobQueue *self, int sign)
     self->group->queues->n_by_lowest[self->lowest + HW_JOB_PRIORITY_MAX] += sign;
 }
 
-/* The members that order a queue change only while it is out of line. */
+/* Removes the queue from the ready trees and from its list. The members that the trees sort by may
+ * change only after this. */
 static void
 unschedule (HwJobQueue *self)
 {
@@ -222,9 +230,9 @@ count_start (HwGroup *group, int priority)
     n_passed > 0 && !ignores_priorities (group) ? queues->n_passing_starts + 1 : 0;
 }
 
-/* Shared queues that simply took turns would drift apart in the log, until each job needs a read of
- * the disk. So while their keys keep changing, they have a common turn, in which the one that is
- * furthest behind goes first. */
+/* If shared queues simply took turns, their positions in the log would drift apart until each job
+ * needed a disk read of its own. So the shared queues whose consecutive jobs have different keys
+ * get one common turn, in which the queue that is furthest behind in the log goes first. */
 void
 hw_job_queue_end_turn (HwJobQueue *self, const HwJobFacts *job, const HwEvent *event)
 {

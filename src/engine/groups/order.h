@@ -6,15 +6,16 @@
 
 #include "engine/groups/queue.h"
 
-/* What a queue would start. At most one member is set, and both are borrowed. */
+/* The job that a queue would start next. At most one member is set, and both are borrowed. */
 typedef struct
 {
   HwJobFacts *job;   /* the first member of an HwJob */
-  HwJobLevel *level; /* the first entry of its backlog */
+  HwJobLevel *level; /* the job is the first entry in the backlog of this level */
 } HwNextJob;
 
-/* The priority that the job of @event has in @queue. Among principals that share a queue, nothing
- * would keep one from starving the others. */
+/* Returns: the priority that the job of @event has in @queue. Priorities do not apply with
+ * `ordered` or `newest-only`. They also do not apply in a queue that several principals share,
+ * because one of them could starve the others. */
 static inline int
 hw_order_get_priority (const HwJobQueue *queue, const HwEvent *event)
 {
@@ -29,22 +30,27 @@ hw_order_get_priority (const HwJobQueue *queue, const HwEvent *event)
 
 /* Returns: (transfer full): a tree for `ready` of HwQueues. */
 GTree *hw_order_new_tree (gboolean is_suspect);
-/* Returns: (nullable): the queue whose turn it is, among those with such jobs. */
+/* Returns: (nullable): the queue whose turn it is, among those that can start a suspect job if
+ * @is_suspect is set, and otherwise among those that can start a plain one. */
 HwJobQueue *hw_order_peek (const HwGroup *group, gboolean is_suspect);
-/* Precondition: @queue is ready with such jobs. */
+/* Precondition: @queue is ready to start a job of the kind that @is_suspect selects. */
 HwNextJob hw_order_peek_job (const HwJobQueue *queue, gboolean is_suspect);
 /* Whether the suspect job of @suspect comes before the next job of @other. */
 gboolean hw_order_prefers_suspect (const HwJobQueue *suspect, const HwJobQueue *other);
 
-/* Adds @job, or with a @sign of -1 takes it out. Call hw_job_queue_schedule() when the change is
- * complete. */
+/* Adds @job to the counters and trees of the queue, or with a @sign of -1 removes it. This
+ * unschedules the queue, so call hw_job_queue_schedule() when the change is complete. */
 void hw_job_queue_count (
   HwJobQueue *self, HwJobFacts *job, HwJobState state, gboolean is_suspect, int sign);
-/* Likewise. The queue starts @job of @event, and goes to the end of the line. */
+/* Notes that the queue starts @job, whose event is @event, and puts its next turn after those of
+ * the other queues. This also has to be followed by hw_job_queue_schedule(). */
 void hw_job_queue_end_turn (HwJobQueue *self, const HwJobFacts *job, const HwEvent *event);
+/* Enters the queue among the ready queues if it can start a job, or among the idle ones if it has
+ * no jobs. */
 void hw_job_queue_schedule (HwJobQueue *self);
 
-/* Sends it to the end of the line without a start, unless it is parked. */
+/* Puts the queue after the others although it has started no job. Does nothing if it is parked. */
 void hw_job_queue_yield (HwJobQueue *self);
-/* Takes it out of line, until it is scheduled again. @list: (nullable): one of HwQueues. */
+/* Removes the queue from the ready queues until it is scheduled again, and appends it to @list,
+ * (nullable), which is one of the lists in HwQueues. */
 void hw_job_queue_move (HwJobQueue *self, GQueue *list);

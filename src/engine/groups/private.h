@@ -1,17 +1,33 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* The two structs that tie this folder together. Apart from the members noted here, all state is in
- * parts. Each part has a header that states its invariant, and only its own file changes it once
- * it has been allocated. A file includes the parts that it uses, which are all above it here:
+/* HwGroup and HwGroups, the two structs that tie this folder together. Apart from the members noted
+ * here, all state is in parts. Each part has a header that states its invariant, and only its own
+ * file changes it once it has been allocated. A file includes the parts that it uses, which are all
+ * above it here:
  *
- *   receipt, ranking, unfinished, selection   know no group
- *   costs, changes, counters, reasons         bookkeeping
- *   results, held, finished, watches, reports what remains of jobs
- *   workers, order, queue, levels, job,       unfinished jobs
+ *   receipt, ranking, unfinished, selection      data structures that know no group
+ *   costs, changes, counters, reasons            bookkeeping
+ *   results, held, finished, watches, reports    what remains of jobs
+ *   workers, order, queue, levels, job,          unfinished jobs
  *   forgotten
- *   throttle, scan, take, settle              their way from the log to the workers
- *   walk, queries                             requests about selected jobs
- *   retention, capacity                       a full bus
- *   definition, records, lifecycle, driver    whole groups, and the turn of a bus
+ *   throttle, scan, take, settle                 the way of a job from the log to a worker
+ *   walk, queries                                requests about selected jobs
+ *   retention, capacity                          what happens when a bus is full
+ *   definition, records, lifecycle, driver       whole groups, and running those of a bus
+ *
+ * The folder uses these terms:
+ *
+ *   queue       an HwJobQueue, which the manual calls a lane. What the manual calls a queue is a
+ *               "refusing bus" here: one with `when-full=refuse`. Any other is a "dropping bus".
+ *   ack floor   the id up to which no event of the bus belongs in a backlog of the group
+ *   head        the stored record with the ack floor and the counters of a group
+ *   mark        the note of how a job has ended (finished.h)
+ *   unclaimed   said of the events of a refusing bus without a group, which its first group gets
+ *   to touch    to note that something has to be written with the next flush (changes.h)
+ *   slice       the part of a long task that is done in one turn of the main loop
+ *   budget      the limits on memory and disk space, and each account's quota of them
+ *               (limits/budget.h). To "afford" something is to check that it fits.
+ *   run         the time from one start of headwayd, or one change of leader, to the next
+ *   format 3    the database format of version 0.2
  */
 #pragma once
 
@@ -22,13 +38,14 @@
 #include "engine/groups/ranking.h"
 #include "engine/groups/unfinished.h"
 
-/* Work on many jobs handles this many at a time. */
+/* Work on many jobs is done in slices of this many, so that the main loop stays responsive. */
 #define HW_SLICE_JOBS 2048
 
-/* Follows the name of a group in that of the record with its further counters. */
+/* The record with the further counters of a group is named after the group, with this suffix. */
 #define HW_MORE_RECORD "+ head"
 
-/* The numbers in the head record of a group, from which its parts load theirs. */
+/* The positions of the numbers in the head record. Each part of a group loads its own from
+ * there. */
 enum
 {
   HW_HEAD_ACK_FLOOR,
@@ -39,7 +56,7 @@ enum
   HW_HEAD_UNKNOWN_LOSS,
   HW_HEAD_UNREPORTED,
   HW_HEAD_UNREPORTED_LOSS,
-  HW_HEAD_LAST_START_US, /* since 1970. Format 3 ends before it */
+  HW_HEAD_LAST_START_US, /* since 1970; a head in format 3 ends before this number */
   HW_HEAD_CANCELLED,
   HW_HEAD_UNKNOWN_ID,
   HW_HEAD_EXPIRED_RESULT_ID,
@@ -47,7 +64,8 @@ enum
   HW_N_HEAD_NUMBERS
 };
 
-/* Tells the source of a job without its event. Both pointers are NULL where that is not known. */
+/* Who has published a job, on which topic and when, for use where its event is not at hand. Both
+ * pointers are NULL if the origin is not known. */
 typedef struct
 {
   HwPrincipal *principal;
@@ -67,9 +85,9 @@ typedef struct
 {
   guint64 id;
   HwOrigin origin;
-  guint attempts; /* with the one in flight */
+  guint attempts; /* including the attempt in flight */
   gint8 priority;
-  guint8 is_postponed; /* until its next start */
+  guint8 is_postponed; /* from a postponement until the next start */
 } HwJobFacts;
 
 struct _HwGroup
@@ -79,23 +97,23 @@ struct _HwGroup
   char *name;       /* owned */
   HwOwner owner;
   guint64 key[2];     /* signs its receipts */
-  guint32 nonce;      /* is in the receipts of version 0.2 */
-  guint64 start_id;   /* the ack floor when it was created */
+  guint32 nonce;      /* appears in the unsigned receipts of version 0.2 */
+  guint64 start_id;   /* the ack floor when the group was created */
   GVariant *reporter; /* owned, nullable: the caller who has set `report_to` */
   HwGroupOptions options;
-  GVariant *definition; /* owned: `options` as an `a{sv}`, which has their strings */
+  GVariant *definition; /* owned: `options` as an `a{sv}`, from which they borrow their strings */
   HwFilter *filter;     /* owned */
   HwStartRate rate;
 
   /* lifecycle.c changes these. */
-  guint n_commits;      /* of its definition, that are in progress */
-  gboolean is_creating; /* until that commit */
-  gboolean is_deleting; /* likewise */
-  gboolean is_deleted;  /* its jobs are being freed */
-  HwGroupCall deletion; /* its `done` is called after that, unless it is NULL */
+  guint n_commits;      /* the commits of its definition that are in progress */
+  gboolean is_creating; /* its creation has not been committed yet */
+  gboolean is_deleting; /* its deletion has not been committed yet */
+  gboolean is_deleted;  /* it has left the list, and its jobs are being freed */
+  HwGroupCall deletion; /* the request to answer once they are freed; `done` may be NULL */
 
-  guint n_takes;   /* of take.c: those that wait for a job */
-  GTree *outcomes; /* owned, of forgotten.c: id → the struct there (owned) */
+  guint n_takes;   /* set by take.c: the takes that wait for a job */
+  GTree *outcomes; /* owned, by forgotten.c: id → Outcome (owned) */
   gsize outcome_bytes;
 
   /* The parts, all owned. */
@@ -115,7 +133,8 @@ struct _HwGroup
   struct _HwStored *stored;
 };
 
-/* A GRcBox, so that it outlives the answers that it waits for. */
+/* This is a GRcBox. Each commit and each batch of reports in progress holds a reference, so that
+ * its callback finds the struct even if the bus has gone. */
 struct _HwGroups
 {
   /* driver.c changes these. */
@@ -126,23 +145,23 @@ struct _HwGroups
   GDestroyNotify clear;
   gboolean is_durable;
   gboolean is_leaving_disk;
-  gboolean refuses; /* `when-full` */
+  gboolean refuses; /* the bus has `when-full=refuse` */
   gboolean is_closed;
   gboolean is_paused;
   gboolean is_stopped;
-  HwInstant stop_time; /* takes the place of the time of `tasks` then */
-  HwTask work;         /* these three always have their `run` */
+  HwInstant stop_time; /* replaces the time of `tasks` once `is_stopped` is set */
+  HwTask work;         /* `run` is always set in these three tasks */
   HwTask alarm;
   HwTask flush;
 
-  GPtrArray *list;      /* owned: HwGroup (owned), sorted by name */
-  GPtrArray *deleted;   /* owned: HwGroup (owned); see lifecycle.h */
-  guint n_waiters;      /* of queries.c: those that wait for jobs to finish */
-  guint n_news;         /* of watches.c: grows when one of those may have got what it waits for */
-  guint64 stored_floor; /* of records.c: for `unclaimed_id` at a start */
-  guint64 last_report;  /* of reports.c: the highest number */
-  guint64 reason_bytes; /* of reasons.c */
-  guint64 leased_held_bytes; /* of job.c: of the jobs in flight that are held */
+  GPtrArray *list;           /* owned: HwGroup (owned), sorted by name */
+  GPtrArray *deleted;        /* owned: HwGroup (owned); see lifecycle.h */
+  guint n_waiters;           /* set by queries.c: the queries that wait for jobs to finish */
+  guint n_news;              /* raised by watches.c whenever the wait of such a query may be over */
+  guint64 stored_floor;      /* loaded by records.c: the first unclaimed event after a restart */
+  guint64 last_report;       /* set by reports.c: the highest number of a report */
+  guint64 reason_bytes;      /* set by reasons.c: the size of all reasons and stacks */
+  guint64 leased_held_bytes; /* set by job.c: the size of the held jobs that have a lease */
 
   /* The parts, as above. */
   HwUnfinished unfinished;
@@ -155,13 +174,13 @@ struct _HwGroups
   struct _HwCapacity *capacity;
 };
 
-/* Runs the next statement for each @group in the list, which it may change. `break` acts like
- * `continue`. */
+/* Runs the next statement for each @group in the list of @groups. The statement may change the
+ * list. `break` acts like `continue`. */
 #define HW_FOR_EACH_GROUP(group, groups)                                                           \
   for (guint group##_index = 0; group##_index < (groups)->list->len; group##_index++)              \
     for (HwGroup *group = (groups)->list->pdata[group##_index]; group != NULL; group = NULL)
 
-/* Allocates a part with that initializer. */
+/* Allocates a struct of @type, and initializes it with the remaining arguments. */
 #define HW_PART(type, ...) g_memdup2 (&(type){ __VA_ARGS__ }, sizeof (type))
 
 static inline void
@@ -177,7 +196,8 @@ hw_groups_get_time (const HwGroups *self)
                           : hw_log_get_time (self->log, self->tasks, self->tasks->now);
 }
 
-/* Has @task, one of the three above, run by the monotonic time @at_us. */
+/* Makes sure that @task, which is `work`, `alarm` or `flush`, runs no later than the monotonic time
+ * @at_us. */
 static inline void
 hw_groups_schedule (HwGroups *self, HwTask *task, gint64 at_us)
 {
@@ -195,7 +215,7 @@ hw_groups_wake (gpointer groups)
     hw_groups_schedule (self, &self->work, 0);
 }
 
-/* The limit that held jobs and reasons each get a quarter of. */
+/* Returns: the size limit of the bus. Held jobs, reasons and results may each take a quarter. */
 static inline guint64
 hw_groups_get_byte_limit (const HwGroups *self)
 {

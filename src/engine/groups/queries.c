@@ -13,7 +13,8 @@
 
 #define PAGE_WORK (4 * HW_TURN_WORK)
 
-/* A waiting request takes one place, and a further one for each IDS_PER_PLACE ids. */
+/* The requests that wait on one bus share PLACES_MAX places. Each takes one place, and a further
+ * one for each IDS_PER_PLACE ids. */
 #define PLACES_MAX    4096
 #define IDS_PER_PLACE 64
 
@@ -64,7 +65,7 @@ query_free (HwJobQuery *self)
   g_free (self);
 }
 
-/* @error: (nullable). */
+/* Answers and frees the query. @error: (nullable). */
 static void
 end (HwJobQuery *self, const GError *error)
 {
@@ -104,7 +105,8 @@ begin_walk (HwJobQuery *self)
     selection->after_group != NULL && self->index < selection->groups->len &&
     strcmp (((HwGroup *) selection->groups->pdata[self->index])->name, selection->after_group) <= 0)
     self->index++;
-  /* Without ids, the page shows the jobs that have come during a wait too. */
+  /* A list also shows the jobs that were published while the request was waiting, unless it names
+   * ids. */
   if (hw_query_is_list (self))
     self->last_id = self->groups->log->last_id;
   if (selection->is_descending && (selection->after_id == 0 || self->id > self->last_id))
@@ -116,8 +118,9 @@ begin_walk (HwJobQuery *self)
   move_to (self, &self->groups->queries->walking);
 }
 
-/* The counters of a group would reveal the jobs of others, so a caller who only tracks its own
- * watches them one after the other. */
+/* Whether the query waits for its jobs one after the other. A request without ids normally waits
+ * until the counters of its groups show no unfinished job. Those counters would reveal the jobs of
+ * others, so a caller who may only track its own jobs has to watch each of them in turn. */
 static gboolean
 watches_in_turn (const HwJobQuery *self)
 {
@@ -174,7 +177,8 @@ on_timeout (gpointer owner, HwInstant now)
 static void
 end_watching (HwJobQuery *self)
 {
-  /* A caller who has found no group asks again as soon as there is one. */
+  /* If the first group was created since the request arrived, answer now. The caller then asks
+   * again, and selects that group. */
   gboolean is_outdated = self->selection.is_unclaimed && self->groups->list->len > 0;
 
   if (self->end_us == 0 || is_outdated)
@@ -196,7 +200,8 @@ awaits_reports (HwOperationId operation)
   return operation == HW_OPERATION_SEND_REPORTS || operation == HW_OPERATION_DELETE_GROUP;
 }
 
-/* Waits until the reports that the groups had at its arrival have left, or are stuck. */
+/* Waits until the reports that the groups had when the request arrived have been sent, or are
+ * stuck. Fails with UNAVAILABLE after WAIT_US. */
 static HwWalkStatus
 await_reports (const HwJobQuery *self, GError **error)
 {
@@ -231,7 +236,7 @@ run (HwJobQuery *self, int *work)
 
   if (!hw_query_is_list (self) && !hw_groups_may_slice (self->groups))
     return HW_WALK_PAUSED;
-  /* A change cannot be undone, so none is made while the disk is known to fail. */
+  /* A change to a job cannot be undone, so none is made while the disk is known to fail. */
   if (!hw_query_is_list (self) && self->groups->is_durable && state != HW_STORE_OK)
     error =
       hw_error_new_unstored (state, count > 0 ? "no further job is changed" : "no job is changed");
@@ -261,7 +266,8 @@ run (HwJobQuery *self, int *work)
   return HW_WALK_END;
 }
 
-/* A failed commit is tried again, so a waiting caller goes on waiting. */
+/* Continues a query whose commit has ended. If the commit has failed, a query that changes jobs
+ * fails too. A query that waits for jobs goes on waiting, because the commit is tried again. */
 static void
 end_commit (HwJobQuery *self)
 {
@@ -283,7 +289,8 @@ end_commit (HwJobQuery *self)
     }
 }
 
-/* Accounts take turns, however many queries each has. */
+/* Moves the query and all others of its account to the end of the list, so that accounts take
+ * turns, however many queries each has. */
 static void
 end_turn (HwJobQuery *self)
 {
@@ -329,7 +336,8 @@ hw_groups_run_queries (HwGroups *self)
       query = g_queue_peek_head (&self->queries->walking);
       id = query->id;
       step = run (query, &work);
-      /* It keeps its turn until it has used what it reads, or others would take the cache. */
+      /* The query stays first until it has used the events that are being read for it. Other
+       * queries share the cache, and would replace those events. */
       if (step == HW_WALK_READING && query->id == id)
         return FALSE;
       if (step == HW_WALK_PAUSED)
@@ -366,7 +374,8 @@ hw_groups_end_queries (HwGroups *self, const HwGroup *group, const GError *error
     {
       HwJobQuery *query = all->pdata[i];
 
-      /* A close still has to wait for the other groups. */
+      /* A request that waits for reports before the bus is closed does not end with one group,
+       * because it still has to wait for the reports of the others. */
       if (group != NULL && query->operation == HW_OPERATION_SEND_REPORTS)
         g_ptr_array_remove (query->selection.groups, (gpointer) group);
       else if (group == NULL || g_ptr_array_find (query->selection.groups, group, NULL))
@@ -491,7 +500,8 @@ hw_groups_query (HwGroups *self, HwGroupCall call, HwSelection *selection, GErro
 
   if (n_places > 0 && !check_places (self, caller, n_places, error))
     return NULL;
-  /* A request without ids must be able to empty a budget that is spent. */
+  /* A request without ids is not refused, because cancelling jobs must be possible when the budget
+   * is spent. */
   if (selection->ids != NULL &&
       !hw_usage_check (&self->log->usage, account, cost, HW_PRIORITY_LEASE, error))
     return NULL;

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* Listing, awaiting, cancelling and retrying jobs. Each is a walk over the selected ids and groups,
- * which may have to read events and takes several turns of the main loop. A query is in exactly one
- * of the lists until its answer, which shows only what is durable if it has waited. */
+/* Runs the queries that list, await, cancel and retry jobs. A query walks over the selected ids and
+ * groups (walk.h), which may have to read events and can take several turns of the main loop. Until
+ * it is answered, a query is in exactly one of the lists below. If it has changed jobs or has
+ * waited until they finished, its answer waits for the commit, and so reports only what is
+ * durable. */
 #pragma once
 
 #include "engine/groups/private.h"
@@ -16,10 +18,11 @@ typedef struct _HwQueries
   guint seen_news; /* `n_news` of the groups, when `waiting` was last examined */
 } HwQueries;
 
-/* Returns: TRUE if they need another turn. */
+/* Advances the queries. Returns: TRUE if they need another turn. */
 gboolean hw_groups_run_queries (HwGroups *self);
 void hw_groups_tick_queries (HwGroups *self, HwInstant now);
-/* @group: (nullable): only the queries that have selected it. */
+/* Fails queries with @error. @group: (nullable): only the queries that have selected this group. */
 void hw_groups_end_queries (HwGroups *self, const HwGroup *group, const GError *error);
-/* Answers the callers who have waited without a group, so that they ask again. */
+/* Answers the callers who began to wait while the bus had no group, so that they ask again and
+ * select the new group. */
 void hw_groups_interrupt_waiters (HwGroups *self);

@@ -8,14 +8,15 @@
 
 #include <string.h>
 
-/* Beyond this, or when the budget is short, principals or topics share HW_SHARED_QUEUES further
- * queues. When it is spent, they share a single one. */
+/* When a group has QUEUES_MAX queues, or the budget is short, further principals or topics are
+ * hashed to HW_SHARED_QUEUES shared queues. When the budget is spent, they all share LAST_QUEUE. */
 #define QUEUES_MAX 65536
 
 #define LAST_QUEUE       "*all"
 #define SHARED_NAME_SIZE 8
 
-/* In the name of a record, a shared queue has a space in place of its asterisk. */
+/* Whether @key names a shared queue. In the name of a record, such a queue has a space in place of
+ * its asterisk. */
 static gboolean
 is_key_of_shared (const char *key)
 {
@@ -30,7 +31,8 @@ print_queue (const HwGroupRecord *record)
   return g_strdup_printf ("%" G_GUINT64_FORMAT, ((const HwJobQueue *) record)->dispatched_id);
 }
 
-/* A topic that looks like such a key gets an asterisk in front. */
+/* Returns: (transfer full): the key of the queue in the name of its record. A topic that looks like
+ * the key of a shared queue is escaped with an asterisk in front. */
 static char *
 print_key (const HwGroupRecord *record)
 {
@@ -47,7 +49,8 @@ can_afford (HwGroup *group, const char *name, HwPriority priority)
   return hw_group_afford (group, HW_COST_QUEUES, 1, strlen (name), priority, NULL);
 }
 
-/* Version 0.3 has kept a topic like " 17" in the shared queue with that key. */
+/* Writes the name of the shared queue for @key to @name, and returns it. A topic such as " 17" is
+ * not hashed, because version 0.3 stored its jobs in the shared queue with that very key. */
 static const char *
 name_shared (const char *key, char name[SHARED_NAME_SIZE])
 {
@@ -58,8 +61,8 @@ name_shared (const char *key, char name[SHARED_NAME_SIZE])
   return name;
 }
 
-/* A key stays with its shared queue for as long as that exists. Otherwise its jobs could overtake
- * each other, and a scan would compare them with the wrong dispatched id. */
+/* A principal or topic stays in its shared queue for as long as that queue exists. Otherwise its
+ * jobs could overtake each other, and a scan would compare them with the wrong dispatched id. */
 HwJobQueue *
 hw_job_queue_find (HwGroup *group, HwOrigin origin)
 {

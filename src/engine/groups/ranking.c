@@ -67,7 +67,8 @@ find_child (HwRanking *self, HwRankingNode *parent, gconstpointer key)
   return g_hash_table_lookup (self->nodes, &(HwRankingNode){ 0, parent, key });
 }
 
-/* Frees the nodes that become empty. */
+/* Adds @change, which may be negative, to @node and its ancestors, and frees those that become
+ * empty. */
 static void
 grow (HwRanking *self, HwRankingNode *node, gint64 change)
 {

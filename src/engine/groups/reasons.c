@@ -7,8 +7,9 @@
 
 #include <string.h>
 
-/* Reasons and stacks share the first fraction of the byte limit. Beyond it, a reason keeps only
- * SHORT_REASON_MAX bytes. Beyond the second, only NO_STACK remains of a stack. */
+/* Reasons and stacks together may take the byte limit of the bus divided by REASONS_DIVISOR. Beyond
+ * that, a new reason is cut to SHORT_REASON_MAX bytes. Once they exceed the limit divided by
+ * STACKS_DIVISOR, a new stack is replaced by NO_STACK. */
 #define REASONS_DIVISOR  4
 #define STACKS_DIVISOR   8
 #define SHORT_REASON_MAX 48
@@ -23,7 +24,8 @@ has_room (HwGroup *group, gsize size, guint divisor, HwPriority priority)
          hw_group_afford (group, HW_COST_JOBS, 0, size, priority, NULL);
 }
 
-/* A traceback names its exception last, so it is the middle that goes. */
+/* Returns: (transfer full): @text in at most @max bytes. The middle is cut out, because a traceback
+ * names its exception at the end. */
 static char *
 shorten (const char *text, gsize max)
 {

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* The texts that explain a failure. Those of a bus share a part of its byte limit. A stack is kept
- * only while there is much room, so that stacks do not cut reasons short or hold up jobs. */
+/* Limits the texts that explain a failure: its reason and its stack trace. The texts of a bus share
+ * a part of its byte limit. A stack is kept only while there is much room, so that stacks do not
+ * cut reasons short or hold up jobs. */
 #pragma once
 
 #include "engine/groups/private.h"
 
-/* Both take (nullable) text. They return (transfer full) what the group can keep of it, which is
- * empty for NULL. */
+/* These two functions take (nullable) text. They return (transfer full) as much of it as the group
+ * can keep, and an empty string for NULL. */
 char *hw_reasons_fit_reason (HwGroup *group, const char *reason);
 char *hw_reasons_fit_stack (HwGroup *group, const char *stack);
 

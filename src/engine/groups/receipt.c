@@ -7,7 +7,8 @@
 
 #include <gnutls/crypto.h>
 
-/* All messages have one length and most of the digest is dropped, so the key can simply be a
+/* The signature is SHA-256 of the key, the id and the token. All messages have the same length and
+ * most of the digest is dropped, so length extension is impossible and the key can simply be a
  * prefix. HMAC would hash four blocks instead of one. 56 bits keep a receipt within its size. */
 guint64
 hw_receipt_sign (const guint64 key[2], guint64 id, guint64 token)
@@ -16,8 +17,8 @@ hw_receipt_sign (const guint64 key[2], guint64 id, guint64 token)
                               GUINT64_TO_LE (token) };
   guint64 digest[4];
 
-  /* GChecksum cannot fail, but lacks the instructions for SHA and would take a quarter of the time
-   * of a job. */
+  /* GChecksum is only the fallback. It cannot fail, but it does not use the processor's SHA
+   * instructions, and would take a quarter of the time that a job needs. */
   if (gnutls_hash_fast (GNUTLS_DIG_SHA256, message, sizeof message, digest) < 0)
     {
       g_autoptr (GChecksum) checksum = g_checksum_new (G_CHECKSUM_SHA256);
@@ -28,7 +29,8 @@ hw_receipt_sign (const guint64 key[2], guint64 id, guint64 token)
   return GUINT64_FROM_LE (digest[0]) >> 8;
 }
 
-/* printf() would take a twentieth of the time of a job. Returns: the end of the text. */
+/* Writes @separator and @number in hexadecimal. printf() would take a twentieth of the time that a
+ * job needs. Returns: the end of the text. */
 static char *
 write_number (char *text, char separator, guint64 number)
 {

@@ -17,15 +17,15 @@
 
 #include <string.h>
 
-/* The stored form of a group. The first three are kept with the bus, and the rest with its events:
+/* The records of a group. The first three are kept with the bus, and the rest with its events:
  *
  *   NAME             the definition, as the text of a GVariant
  *   NAME stop        the head of a group in memory at a clean stop, with all jobs in its backlogs
- *   * floor          below this id, a queue has no jobs for a group that is yet to come
+ *   * floor          the events of a refusing bus below this id do not become jobs of a first group
  *   NAME head        ack floor, counters and epoch
  *   NAME+ head       further counters, under a name that a leader of version 0.4 just deletes
- *   NAME job ID      numbers, the origin and delivery of a job in flight or the stack of
- *                    another, and the reason
+ *   NAME job ID      the numbers of the job; its origin and delivery if it has a lease, and
+ *                    otherwise its stack; and its reason
  *   NAME marks ID    how the jobs from that id on have ended, see finished.c
  *   NAME queue KEY   the last dispatched id
  *   NAME report N    see reports.c
@@ -33,16 +33,16 @@
  *
  * In format 3, a job has one more number, its queue, its escaped reason and often its event. */
 
-/* The options, the account, the nonce, the first ack floor, the owner, the key and the reporter.
- * Format 3 has the values of its seven options in place of the dictionary, and lacks the last
- * three. */
+/* A definition has the options, the account, the nonce, the first ack floor, the owner, the key and
+ * the reporter. Format 3 has the values of its seven options in place of the dictionary, and lacks
+ * the last three members. */
 #define DEFINITION_TYPE   "(a{sv}uutms(tt)m" HW_SAVED_CALLER_TYPE ")"
 #define DEFINITION_TYPE_3 "(asasssbuuuut)"
 
 #define FLOOR_RECORD "* floor"
 #define MORE_AT_STOP "+ stop"
 
-/* Upgrading records moves events of up to this size in one commit. */
+/* An upgrade moves about this many bytes of events out of old job records in one commit. */
 #define UPGRADE_BYTES ((gsize) 1024 * 1024)
 
 enum
@@ -63,7 +63,8 @@ enum
   FLAG_OLD_RECEIPT = 1 << 2,
   FLAG_CANCELLED = 1 << 3,
   FLAG_ISOLATED = 1 << 4,
-  FLAG_POSTPONED = 1 << 5, /* older releases ignore it, and see a retry that has cost no attempt */
+  /* Older releases ignore this flag, and see a retry that has cost no attempt. */
+  FLAG_POSTPONED = 1 << 5,
 };
 
 /* --- Saving ---------------------------------------------------------------------------------- */
@@ -85,7 +86,8 @@ print_numbers (const guint64 *numbers, guint n)
   return text;
 }
 
-/* @is_stop: for a start that finds neither the jobs nor the reports. */
+/* @is_stop: the head is for the stop record of a bus in memory, whose jobs and reports may not
+ * survive. It counts all jobs as being in backlogs, and the waiting reports as dropped. */
 static char *
 print_head (const HwGroup *self, gboolean is_stop)
 {
@@ -117,14 +119,16 @@ print_head (const HwGroup *self, gboolean is_stop)
   return g_string_free (g_string_append (text, self->groups->log->epoch), FALSE);
 }
 
-/* No job above this id has ended. It is rounded up, so that its record seldom changes. */
+/* Returns: an id above which no job has ended. It is rounded up, so that its record seldom
+ * changes. */
 static guint64
 get_ended_id (const HwGroup *self)
 {
   return self->finished->last_id | (HW_SLICE_JOBS - 1);
 }
 
-/* The key tells the group from an earlier one of its name. */
+/* The record begins with part of the group's key, which tells it from the record of an earlier
+ * group with the same name. */
 static char *
 print_more (const HwGroup *self)
 {
@@ -132,8 +136,8 @@ print_more (const HwGroup *self)
                           self->key[0], self->counters->n_discarded, get_ended_id (self));
 }
 
-/* A stack is one word of a line, so form feeds and vertical tabs stand for its newlines and tabs.
- * Older releases ignore that word. */
+/* A stack is stored as one tab-separated field of a line, so form feeds and vertical tabs stand for
+ * its newlines and tabs. Older releases ignore that field. */
 static char *
 escape_stack (char *stack)
 {
@@ -166,7 +170,8 @@ print_job (const HwJob *job)
   if (stack != NULL)
     g_string_append_printf (g_string_truncate (text, text->len - 1), "\t%s\n",
                             escape_stack (stack));
-  /* After a start, its worker may settle it before the scan has found the event. */
+  /* A running job is stored with its origin, because after a restart its worker may ack or nack it
+   * before the scan has found the event. */
   if (hw_job_has_lease (job) && job->facts.origin.topic != NULL)
     g_string_append_printf (g_string_truncate (text, text->len - 1), "\t%s\t%s\n",
                             job->facts.origin.principal->name, job->facts.origin.topic);
@@ -176,7 +181,8 @@ print_job (const HwJob *job)
   return g_string_free (g_string_append (text, job->reason != NULL ? job->reason : ""), FALSE);
 }
 
-/* @budget: (inout): how many records it may pass. */
+/* Passes the changed records and the head of the group to @put. @budget: (inout): how many records
+ * it may pass. */
 static void
 save_changes (HwGroup *self, guint *budget, HwRecordFunc put, gpointer user_data)
 {
@@ -195,7 +201,8 @@ save_changes (HwGroup *self, guint *budget, HwRecordFunc put, gpointer user_data
       g_snprintf (name, sizeof name, "%s job %" G_GUINT64_FORMAT, self->name, id);
       put (name, print_job (job), user_data);
       hw_job_set_saved (job);
-      /* The record that this one replaces may have had the only copy of the event. */
+      /* In format 3, the record that this one replaces may have had the only copy of the event. So
+       * store the event in the same commit. */
       if (self->groups->is_durable && g_tree_lookup (log->jobs.held, &id) != NULL)
         hw_store_put_held (log->store, log, id);
     }
@@ -289,10 +296,12 @@ hw_groups_put_changes (HwGroups *self)
     {
       const HwScanPosition *at = group->position;
 
-      /* After a crash, a hole beyond the stored `seen_id` would count as a loss. */
+      /* The head is also written when retention has passed the stored `seen_id`. Otherwise, after a
+       * crash, the deleted events beyond that id would count as a loss. */
       if (hw_changes_pop_head (group->changes) || at->seen_id + 1 < MIN (first_kept, at->next_id))
         {
-          /* During a scan, a queue that looks idle may still get jobs of the last run. */
+          /* Do not free queues during a scan. A queue that looks idle may still get jobs from
+           * before the restart. */
           if (!at->is_scanning && hw_group_compact (group, at->next_id))
             hw_group_touch (group);
           if (self->is_durable)
@@ -323,7 +332,8 @@ hw_group_upgrade (HwGroup *self)
   return TRUE;
 }
 
-/* @suffix: follows the name of the group. @text: (transfer full) (nullable). */
+/* Stores a record with the bus instead of with its events. @suffix: follows the name of the group.
+ * @text: (transfer full) (nullable): NULL deletes the record. */
 static void
 put_with_bus (HwGroup *self, const char *suffix, char *text)
 {
@@ -468,7 +478,8 @@ load_head (HwGroup *self, const char *text, gboolean is_stop)
   while (!parse_numbers (lines[0], numbers, n))
     if (n-- == HW_HEAD_LAST_START_US)
       return FALSE;
-  /* The bus has gone on since that stop, and then crashed. */
+  /* Ignore an outdated stop record: the bus got further events after that stop, and then
+   * crashed. */
   if (is_stop && numbers[HW_HEAD_SEEN_ID] != log->last_id)
     return TRUE;
   hw_queues_load (self->queues, MIN (numbers[HW_HEAD_ACK_FLOOR], log->last_id));
@@ -484,8 +495,9 @@ load_head (HwGroup *self, const char *text, gboolean is_stop)
   return TRUE;
 }
 
-/* @words: (nullable): the stack, or the origin and the delivery, follow the first. Returns:
- * (nullable). */
+/* @words: (nullable): the tab-separated fields of the record's first line. The first has the
+ * numbers, and is followed by either the stack, or the principal, the topic and the delivery.
+ * Returns: (nullable): NULL if the record is invalid. */
 static HwJob *
 add_job (HwGroup *self, guint64 id, const guint64 *numbers, char **words, char *reason)
 {
@@ -517,7 +529,8 @@ add_job (HwGroup *self, guint64 id, const guint64 *numbers, char **words, char *
   return hw_job_load (self, &stored);
 }
 
-/* The log holds the event in memory until hw_group_upgrade() has moved it into the store. */
+/* Loads a job record in format 3, which may contain the event. The log holds that event in memory
+ * until hw_group_upgrade() has moved it into the store. */
 static gboolean
 load_old_job (HwGroup *self, guint64 id, const char *text)
 {
@@ -586,7 +599,7 @@ load_progress (HwGroup *self, char **words, const char *text)
   return g_str_equal (words[1], "job") && load_job (self, id, text);
 }
 
-/* @suffix: of @name. */
+/* Loads a record with the further counters of a group. @suffix: points to the `+` in @name. */
 static void
 load_more (HwGroups *self, const char *name, const char *suffix, const char *text)
 {
@@ -603,7 +616,8 @@ load_more (HwGroups *self, const char *name, const char *suffix, const char *tex
       hw_group_count_discarded (group, numbers[1] - group->counters->n_discarded);
       group->stored->n_discarded = numbers[1];
     }
-  /* This record follows the head, which can only tell that no job ends above the log. */
+  /* This record is loaded after the head. It has a closer bound for `last_id` than load_head(),
+   * which has to assume the end of the log. */
   if (is_valid && !is_stop)
     hw_finished_load_last_id (group->finished, group->stored->ended_id = numbers[2]);
   if (is_stop)
@@ -632,12 +646,14 @@ hw_groups_load (HwGroups *self, const char *name, const char *text)
     }
   else if (g_str_equal (words[1], "stop"))
     {
-      /* A move to the disk may have ended after the stop. */
+      /* A durable bus ignores the stop record. It has one if its move to the disk ended after the
+       * record was written. */
       if (group != NULL && !self->is_durable)
         load_head (group, text, TRUE);
       hw_store_put_record (self->log->store, self->log, HW_RECORD_OF_BUS, name, NULL);
     }
-  /* A later group of the same name must not find the records of a deleted one. */
+  /* Delete a record that is damaged or has no group, so that a later group with the same name does
+   * not find it. */
   else if (group == NULL || !load_progress (group, words, text))
     {
       if (group != NULL)

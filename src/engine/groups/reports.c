@@ -10,7 +10,7 @@
 
 #include <string.h>
 
-/* Reports without a guarantee are left out while this many are waiting. */
+/* Reports of starts, progress and retries are left out while this many reports are waiting. */
 #define OPTIONAL_MAX (HW_REPORTS_MAX / 2)
 
 #define BATCH_REPORTS_MAX 256
@@ -25,7 +25,7 @@ static const char *const types[] = { "job_started", "job_progress", "job_retryin
                                      NULL };
 static const char *const details[] = { NULL, "progress", "reason", "result", "reason", "reason" };
 
-/* A line with type and topic, and then the data. */
+/* The record has a line with the type and the topic, and then the data. */
 static char *
 print_report (const HwGroupRecord *record)
 {
@@ -109,8 +109,9 @@ begin_data (const HwGroup *group, const HwJobFacts *job)
   return data;
 }
 
-/* A report is better without its detail than not at all. Details leave the top of the budget free,
- * so that the other bus can accept the reports. */
+/* Appends the result, progress or reason to @data if it fits, because a report without its detail
+ * is better than none. A detail may not use the last part of the budget, which the other bus needs
+ * in order to accept the reports. */
 static void
 append_detail (HwGroup *group, GString *data, HwReportType type, const char *detail)
 {
@@ -156,7 +157,8 @@ hw_group_report (HwGroup *self, const HwJobFacts *job, HwReportType type, const 
   report = add (self, self->groups->last_report + 1, type,
                 job->origin.topic != NULL ? job->origin.topic : types[type],
                 g_string_append_c (data, '}')->str);
-  /* A leader commits the report and the outcome together. */
+  /* On a durable bus, the report is sent only after the next flush has stored the outcome. A leader
+   * need not wait, because it commits the published report and the outcome together. */
   if (type >= HW_REPORT_DONE && self->groups->is_durable && !hw_log_is_led_here (self->groups->log))
     report->flush = self->groups->flushes->n_begun + 1;
   hw_group_touch_record (self, &report->record);
@@ -169,7 +171,9 @@ put_deletion (const char *name, char *text, gpointer log)
   hw_store_put_record (((HwLog *) log)->store, log, HW_RECORD_OF_LOG, name, text);
 }
 
-/* One report can get a whole batch refused, so a batch is halved until that one is alone. */
+/* A single report can get a whole batch refused. The batch size is therefore halved after each
+ * refusal, and a report is dropped only when it is refused permanently in a batch of its own, or
+ * when the other bus does not exist. */
 static void
 on_published (HwBatch *batch, const GError *error, gpointer user_data)
 {
@@ -186,7 +190,8 @@ on_published (HwBatch *batch, const GError *error, gpointer user_data)
     is_settled ? MIN (reports->batch_max * 2, BATCH_REPORTS_MAX) : MAX (n / 2, 1);
   for (; is_settled && n > 0; n--)
     remove_report (self, hw_tree_peek (reports->waiting), error);
-  /* Otherwise the next start would publish them again. */
+  /* No flush follows a stop, so delete the records of the sent reports here. Otherwise the next
+   * start of headwayd would publish them again. */
   if (groups->is_stopped && !groups->is_closed && hw_log_is_durable (groups->log) &&
       hw_groups_save_deletions (groups, put_deletion, groups->log))
     hw_log_commit (groups->log, NULL, NULL);
@@ -270,7 +275,8 @@ hw_group_has_stuck_reports (const HwGroup *self)
          self->groups->tasks->now.monotonic_us >= self->reports->refused_us + STUCK_US;
 }
 
-/* A cluster bus that is closed has no leader that could commit them. */
+/* The reports of a closed cluster bus are dropped, because it has no leader that could commit
+ * them. */
 gboolean
 hw_group_drain_reports (HwGroup *self, gboolean may_wait)
 {

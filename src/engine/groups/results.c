@@ -9,17 +9,19 @@
 
 #define KEEP_US ((guint64) 24 * G_TIME_SPAN_HOUR)
 
-/* The results of a bus share this fraction of its byte limit, and each counts this many bytes more
- * than its text. */
+/* The results of a bus may take its byte limit divided by CAPACITY_DIVISOR. Each result counts as
+ * OVERHEAD bytes more than its text. */
 #define CAPACITY_DIVISOR 4
 #define OVERHEAD         128
 
 /* A group may have results of this size although other buses have spent its owner's budget. */
 #define GROUP_BYTES_MIN ((guint64) 4 * HW_RESULT_BYTES_MAX)
 
-/* A line with id, attempts, time of publication, principal and topic, and then the JSON. If there
- * is a reason or no JSON, the time is followed by `+` or `-` and the reason, with form feeds for
- * newlines. Version 0.3 ignores these, and may take over a cluster bus. */
+/* The record has a line with the id, the attempts, the time of publication, the principal and the
+ * topic, and then the JSON. If there is no JSON, the time is followed by `-` and the reason. If
+ * there are both, it is followed by `+` and the reason. Form feeds stand for the newlines of the
+ * reason. These additions are placed where version 0.3 ignores them, because that version may take
+ * over a cluster bus. */
 static char *
 print_result (const HwGroupRecord *record)
 {
@@ -45,7 +47,8 @@ get_path (const HwGroup *group, const HwPrincipal *principal)
   return (HwRankingPath){ { GUINT_TO_POINTER (group->owner.account), principal, group } };
 }
 
-/* Returns: the disk space for @bytes of results that the bus has not reserved. */
+/* Returns: the part of the disk space for @bytes of results that the reservation of the bus does
+ * not cover. */
 static gint64
 measure_overdraft (const HwGroup *group, guint64 bytes)
 {
@@ -57,7 +60,8 @@ measure_overdraft (const HwGroup *group, guint64 bytes)
                 (guint64) hw_measure_records (0, groups->result_pool->bytes + bytes)));
 }
 
-/* The reservation has more or less room for the results as the other state changes. */
+/* Charges @memory, and brings the charge for disk space up to date. That changes even without a new
+ * result, because the other state of the bus leaves more or less of its reservation free. */
 static void
 charge (HwGroup *group, gint64 memory)
 {
@@ -138,8 +142,9 @@ get_capacity (const HwGroups *self)
   return hw_groups_get_byte_limit (self) / CAPACITY_DIVISOR;
 }
 
-/* Removes the oldest results of whoever has the most below the first @n_keys of @path, until the
- * bus has at most @bytes. Returns: whether there were enough. */
+/* Removes results until the bus has at most @bytes of them. Each time, it removes the oldest result
+ * of the largest holder among those whose path begins with the first @n_keys of @path. Returns:
+ * whether it has reached @bytes. */
 static gboolean
 shrink (HwGroups *self, guint64 bytes, HwRankingPath path, guint n_keys)
 {
@@ -158,7 +163,10 @@ fits (HwGroup *group, HwCost cost, HwPriority priority)
                                    priority);
 }
 
-/* Whether the owner of @group can pay for a result of @size, or has given up as much for it. */
+/* Finds room in the budget for a new result of @size, and returns whether there is any. If the
+ * budget is short and the group has more than GROUP_BYTES_MIN of results, this deletes as many
+ * bytes of the owner's older results on this bus. Failing that, the result may still use the part
+ * of the budget that optional state leaves free. */
 static gboolean
 afford (HwGroup *group, gsize size)
 {
@@ -194,7 +202,8 @@ hw_group_add_result (HwGroup *self, const HwJobFacts *job, const char *text, con
   shrink (groups, MAX (before, get_capacity (groups)), (HwRankingPath){ 0 }, 0);
 }
 
-/* Whether other state has grown into the budget that the results of @group take. */
+/* Brings the charge for the results of @group up to date. Returns: whether some of them have to go,
+ * because other state has grown and needs their part of the budget. */
 static gboolean
 is_in_the_way (HwGroup *group)
 {

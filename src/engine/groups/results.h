@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* What remains of a job that is done: what its worker has said, and the history of a job that has
- * failed before. Both are conveniences, so they are evictable state in the budget, and give way to
- * each other. Each result is both in its group and in the pool of its bus. */
+/* The results of jobs that are done: the JSON that the worker has returned and, for a job that had
+ * failed before, the number of attempts and the last reason. Results are only a convenience, so the
+ * budget treats them as evictable, and new results displace old ones. Each result is both in its
+ * group and in the pool of its bus. */
 #pragma once
 
 #include "engine/groups/changes.h"
@@ -9,11 +10,11 @@
 typedef struct
 {
   HwGroupRecord record; /* its number is the time of the ack, in microseconds since 1970 */
-  HwJobFacts job;       /* owns the principal; the topic follows `text` */
+  HwJobFacts job;       /* owns the principal; the topic is stored after `text` */
   HwGroup *group;       /* borrowed, owns self */
   HwRankingNode *rank;  /* borrowed */
-  const char *reason;   /* follows the topic; "" for none */
-  guint size;           /* of the strings */
+  const char *reason;   /* is stored after the topic; "" for none */
+  guint size;           /* of the three strings together */
   char text[];          /* JSON; "" for none */
 } HwResult;
 
@@ -21,8 +22,8 @@ typedef struct _HwResults
 {
   GTree *by_id; /* owned: id → HwResult (owned) */
   guint64 bytes;
-  gint64 overdraft;   /* that is charged for them */
-  guint64 expired_id; /* up to here, a job may have lost its result */
+  gint64 overdraft; /* the disk space that is charged for them beyond the reservation of the bus */
+  guint64 expired_id; /* up to this id, the result of a job may have been deleted */
 } HwResults;
 
 typedef struct _HwResultPool

@@ -11,14 +11,15 @@
 
 #define CAPACITY_DIVISOR 4
 
-/* A job that is being worked on cannot be lost, so it takes none of the capacity. */
+/* Returns: the bytes that held events may take on a dropping bus. A running job cannot be lost, so
+ * its event comes on top of the limit. */
 static guint64
 get_capacity (const HwGroups *self)
 {
   return hw_groups_get_byte_limit (self) / CAPACITY_DIVISOR + self->leased_held_bytes;
 }
 
-/* Arguments as for hw_ranking_choose(). */
+/* Loses the job that hw_ranking_choose() selects with these arguments. FALSE if there is none. */
 static gboolean
 lose_one (HwGroups *self, HwRankingPath path, guint n_keys)
 {
@@ -43,8 +44,9 @@ fit (HwGroups *self, guint64 capacity, int *budget)
     (*budget)--;
 }
 
-/* Whether @queue can hold a job of @event, if necessary at the expense of a larger holder. @is_new:
- * it is not an HwJob yet. */
+/* Decides whether @queue may hold its job of @event. When space is short, it may do so only at the
+ * expense of a larger holder. @is_new: the job is not an HwJob yet. If the budget has no room for
+ * another HwJob, this loses a job of a larger holder in the same account. */
 static gboolean
 admit (HwJobQueue *queue, HwUnfinishedEvent event, guint64 capacity, gboolean is_new)
 {
@@ -60,7 +62,8 @@ admit (HwJobQueue *queue, HwUnfinishedEvent event, guint64 capacity, gboolean is
           lose_one (groups, path, 1));
 }
 
-/* Returns: whether that has added a held job. */
+/* Holds or loses the job that @group has for @event, if any. Returns: whether a further job is now
+ * held. */
 static gboolean
 examine_job (HwGroup *group, HwUnfinishedEvent event, guint64 capacity)
 {
@@ -68,7 +71,8 @@ examine_job (HwGroup *group, HwUnfinishedEvent event, guint64 capacity)
   HwJob *job = hw_job_find (group, event.id);
   gboolean is_admitted;
 
-  /* A queue keeps no ranking, so after a change of `when-full` a held job may lack its place. */
+  /* A refusing bus keeps no ranking, so after a change of `when-full`, a held job may not be ranked
+   * yet. Holding it again ranks it. */
   if (job != NULL && job->is_held && job->rank == NULL && !hw_job_has_lease (job))
     hw_job_hold (job);
   if (job != NULL ? job->is_held : level == NULL || level->backlog.first.id != event.id)
@@ -95,7 +99,8 @@ examine_event (HwGroups *self, HwUnfinishedEvent event, int *budget)
                        HW_PRIORITY_BACKLOG, NULL);
   gboolean has_added = FALSE;
 
-  /* Without space on the disk, an event can only take the place of others. */
+  /* If the budget has no disk space left, the held events must not grow. This event can then be
+   * held only in place of others. */
   if (is_short)
     capacity = self->held->bytes;
   hw_held_add (self->held, event);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* When retention passes an event, the log holds it if some group has not finished it, and is told
- * to release it otherwise. A queue holds all unfinished events, because its capacity bounds them. A
- * bus that drops holds them in a quarter of its size, which HwRanking divides. */
+/* Decides what happens to unfinished jobs when retention passes their events. The log holds an
+ * event that some group has not finished, and is told to release any other. A refusing bus holds
+ * all unfinished events, because capacity.c bounds them. A dropping bus holds them in a quarter of
+ * its size, and loses jobs beyond that in the order of HwRanking. */
 #pragma once
 
 #include "engine/groups/private.h"

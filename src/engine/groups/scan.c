@@ -10,7 +10,8 @@
 #include "engine/groups/levels.h"
 #include "engine/groups/throttle.h"
 
-/* Up to the ack floor, only the events of stored jobs matter. */
+/* Moves the position of the group to the first event from @id on that it needs. Up to the ack
+ * floor, it needs only the events of stored jobs. */
 static void
 seek (HwGroup *self, guint64 id)
 {
@@ -20,8 +21,9 @@ seek (HwGroup *self, guint64 id)
     MAX (id, MIN (job != NULL ? job->facts.id : G_MAXUINT64, self->queues->ack_floor + 1));
 }
 
-/* The log lacks the events up to @last_id. Those that an earlier run has examined are counted at
- * the end of the scan, but nobody knows which of the others were jobs. */
+/* Moves the position past the events up to @last_id, which the log no longer has. Jobs that the
+ * group had found among them before a restart are counted as lost at the end of the scan. If it had
+ * never examined some of the events, nobody knows which were jobs, so the loss is unknown. */
 static void
 skip_to (HwGroup *self, guint64 last_id)
 {
@@ -30,8 +32,10 @@ skip_to (HwGroup *self, guint64 last_id)
   self->position->next_id = last_id + 1;
 }
 
-/* Normally only one job of the topic waits or is to be retried: the newest before this one. Those
- * that had to wait for room for their reports are cancelled at their turn. */
+/* Applies `newest-only` after a job was appended to @queue. Normally the queue has at most one
+ * older job that is waiting or retrying, so only the last dispatched job and the first entry of the
+ * backlog are checked. Further jobs are left if their cancellation had to wait for room for
+ * reports, and take.c cancels those when their turn comes. */
 static void
 supersede (HwJobQueue *queue)
 {
@@ -42,7 +46,8 @@ supersede (HwJobQueue *queue)
   hw_job_queue_supersede (queue, NULL);
 }
 
-/* A priority gives no room. */
+/* Loses the oldest job in the backlogs of @queue. A high priority does not protect a job from
+ * this. */
 static void
 drop_oldest (HwJobQueue *queue)
 {
@@ -75,8 +80,8 @@ feed (HwGroup *self, HwEvent *event)
     return;
   if (self->options.is_newest_only)
     supersede (queue);
-  /* A bus that drops never holds up a publisher. So a group whose owner has spent the budget gives
-   * up an old job of its longest queue for each new one. */
+  /* A dropping bus never holds up a publisher. So a group whose owner has spent the budget loses an
+   * old job of its longest queue for each new job. */
   if (!hw_group_afford_backlog (self) && event->id > self->position->seen_id &&
       !self->groups->refuses && hw_group_count (self, HW_JOB_IN_BACKLOG) > HW_BACKLOG_MIN)
     drop_oldest (self->queues->longest);
@@ -151,7 +156,8 @@ hw_groups_next_held (const HwGroups *self, guint64 id, guint64 *end_id)
   return MIN (hw_unfinished_next (&self->unfinished, id).id, *end_id);
 }
 
-/* Passes @event to those who have come as far as @from_id. The log has no event in between. */
+/* Passes @event to each group whose position is between @from_id and the id of the event. The
+ * caller knows that the log has no other event that these groups need first. */
 static void
 feed_all (HwGroups *self, HwEvent *event, guint64 from_id)
 {
@@ -197,7 +203,7 @@ hw_groups_scan (HwGroups *self)
 
   if (id > self->log->last_id && !self->scan->is_running)
     return FALSE;
-  /* A reader cannot go back. */
+  /* A reader cannot go back, so a group that needs earlier events needs a new reader. */
   if (id < self->scan->id)
     {
       hw_log_reader_clear (&self->scan->reader);
@@ -235,7 +241,8 @@ hw_groups_review_unclaimed (HwGroups *self)
     has_committed_group |= !group->is_creating;
   if (self->scan->counts_unclaimed && !counts)
     {
-      /* The events stay until the first group has been committed. */
+      /* Stop counting, but keep the events until the first group has been committed, because its
+       * creation may yet be undone. */
       self->scan->unclaimed_id =
         MIN (self->scan->unclaimed_id, hw_unfinished_next (&self->unfinished, 1).id);
       hw_unfinished_clear (&self->unfinished);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* How far each group has read the log. A group gets every event once and in order: from the
- * publisher if it has caught up, and otherwise from a scan, as after its creation or a start. */
+/* Feeds the events of the log to the groups, and tracks how far each group has read. A group gets
+ * every event once and in order. If it has caught up, it gets the event as that is published.
+ * Otherwise, as after its creation or a restart, a scan reads the event from the log. */
 #pragma once
 
 #include "engine/groups/counters.h"
@@ -9,9 +10,9 @@
 typedef struct _HwScanPosition
 {
   guint64 next_id; /* the first event that the group has not examined */
-  guint64 seen_id; /* the store knows that it has examined the events up to here */
+  guint64 seen_id; /* the stored head says that the group has examined the events up to here */
   gboolean is_scanning;
-  gboolean is_loading; /* that scan rebuilds what an earlier run had */
+  gboolean is_loading; /* the scan rebuilds what the group had before a restart */
 } HwScanPosition;
 
 /* One pass over the log serves all groups of a bus. */
@@ -20,10 +21,11 @@ typedef struct _HwScan
   gboolean is_running;
   HwLogReader reader;
   guint64 id; /* where `reader` goes on */
-  /* The events of a queue without a group are jobs of the group to come. That has yet to examine
-   * those from this id on; G_MAXUINT64 on other buses. */
+  /* The events of a refusing bus without a group are unclaimed: they become the jobs of its first
+   * group. This is the first such event that has not been counted in `unfinished`, and G_MAXUINT64
+   * on other buses. */
   guint64 unclaimed_id;
-  gboolean counts_unclaimed; /* they are in `unfinished` */
+  gboolean counts_unclaimed; /* the unclaimed events are being counted in `unfinished` */
 } HwScan;
 
 static inline gboolean
@@ -36,13 +38,17 @@ hw_group_is_empty (const HwGroup *self)
 void hw_group_set_seen (HwGroup *self, guint64 id);
 /* Lets the group examine the log from its beginning, as far as it needs to. */
 void hw_group_begin_scan (HwGroup *self, gboolean is_loading);
-/* Returns: the first event that some group, or the group to come, has yet to examine. */
+/* Returns: the first event that some group has yet to examine, or that is unclaimed and not counted
+ * yet. */
 guint64 hw_groups_get_scan_start (const HwGroups *self);
-/* Passes a new event to those who have caught up. A seed event only takes its id. */
+/* Passes a new event to the groups that have caught up. A seed event does not become a job, so they
+ * only skip its id. */
 void hw_groups_feed (HwGroups *self, HwEvent *event, gboolean is_seed);
-/* Returns: TRUE if it needs another turn. */
+/* Scans a slice of the log for the groups that are behind. Returns: TRUE if it needs another
+ * turn. */
 gboolean hw_groups_scan (HwGroups *self);
-/* The group to come needs the events from @id on. */
+/* Keeps the events from @id on for the first group of the bus. */
 void hw_scan_set_unclaimed (HwScan *self, guint64 id);
-/* Starts or stops counting for that group, as the list of groups and `refuses` require. */
+/* Starts or stops counting unclaimed events. Call this when the list of groups or `refuses` has
+ * changed. */
 void hw_groups_review_unclaimed (HwGroups *self);

@@ -15,7 +15,7 @@
 #define UNFINISHED (1u << HW_STATUS_WAITING | 1u << HW_STATUS_RUNNING | 1u << HW_STATUS_RETRYING)
 #define FAILED     (1u << HW_STATUS_FAILED)
 
-/* @lists: each may have commas. */
+/* @lists: each string is a comma-separated list of states. */
 static gboolean
 parse_states (const char *const *lists, guint *states, GError **error)
 {

@@ -13,10 +13,12 @@
 
 #define TAKES_MAX 4096
 
-/* The event of a job in flight is held whatever retention does, so this bounds their bytes. */
+/* The event of a job in flight is held whatever retention does, so a group starts no further job
+ * once such events have this many bytes. */
 #define LEASED_BYTES_MAX ((guint64) 64 * 1024 * 1024)
 
-/* A group may have this many HwJob whatever the budget says, so that it can always go on. */
+/* A group may have this many HwJob even if the budget is spent, so that it can always make
+ * progress. */
 #define JOBS_MIN 8
 
 /* How long a take waits for the disk after its own time is up. With the longest wait, that is still
@@ -30,17 +32,17 @@ struct _HwJobTake
 {
   HwTasks *tasks; /* borrowed */
   HwGroup *group; /* borrowed; NULL once the take has failed */
-  GQueue *list;   /* borrowed, nullable: of the group, has `link` */
+  GQueue *list;   /* borrowed, nullable: the list of HwTakes that contains `link` */
   GList link;
   HwTask task;
   guint max;
   HwLeaseTerms terms;
-  gint64 end_us;        /* of its time to wait for a job */
+  gint64 end_us;        /* monotonic: when it stops waiting for a job */
   gboolean until_empty; /* it is answered as soon as the group is empty */
   HwWorker *worker;     /* owned, as long as `group` is set */
   HwStanding *standing; /* owned; NULL for a caller that never loses a permission */
   GArray *jobs;         /* owned: HwLeasedJob, each with a reference to its event */
-  guint n_held_back;    /* the first of these, whose clocks wait for the answer */
+  guint n_held_back;    /* the timers of this many first jobs are stopped until the answer */
   gsize bytes;
   gboolean may_add_jobs; /* the budget allows a further HwJob */
   gboolean is_due;       /* `end_us` has come */
@@ -76,7 +78,8 @@ find_job (const HwJobTake *self, guint index)
   return hw_job_find_lease (self->group, g_array_index (self->jobs, HwLeasedJob, index).receipt);
 }
 
-/* The answer has to wait, and that time is not the worker's. */
+/* Stops the timers of the collected jobs while the answer has to wait, because that time must not
+ * count against the worker. */
 static void
 hold_back (HwJobTake *self)
 {
@@ -85,7 +88,9 @@ hold_back (HwJobTake *self)
       hw_job_set_delivered (find_job (self, self->n_held_back), FALSE);
 }
 
-/* Delivers the jobs of an answer that has waited, and releases those that may no longer start. */
+/* Starts the timers of the jobs in an answer that has waited. Jobs that have ended or were
+ * cancelled meanwhile are removed from the answer and released, and so are all jobs unless
+ * @may_start is set. */
 static void
 deliver (HwJobTake *self, gboolean may_start)
 {
@@ -229,9 +234,13 @@ on_disk_timeout (gpointer owner, HwInstant now)
   fail (self, error);
 }
 
-/* An ordered group answers only when the lease, and with it the previous ack of its queue, is on
- * the disk. Otherwise a crash could start a job beside its successor. A leader holds back every
- * reply like that, but would then pass on many at once, whatever the rate. */
+/* Ends the collection of jobs, and answers the take either at once or after a commit.
+ *
+ * An ordered group on a durable bus answers only when the lease is on the disk, and with it the
+ * previous ack of its queue. Otherwise a crash could make a job run again beside its successor. In
+ * a cluster, the leader holds back every reply until its commit anyway. But it would then send many
+ * replies at once, so a group with a rate waits for the commit here, and on_answer() paces the
+ * replies. */
 static void
 complete (HwJobTake *self)
 {
@@ -263,9 +272,12 @@ start (HwJobTake *self, HwJob *job, HwEvent *event)
   self->bytes += hw_event_get_size (event);
 }
 
-/* A suspect job needs a worker that holds nothing else, and a busy worker gets there only if it is
- * held back. That happens to one worker for each such job, and never to the last one that works.
- * Returns: whether the worker gets a suspect job now. */
+/* Decides whether @worker gets a suspect job now, and updates whether it is draining.
+ *
+ * A suspect job needs a worker that holds nothing else. A busy worker becomes idle only if it is
+ * drained, which means that it gets no new jobs. At most one worker is drained for each suspect
+ * job, and never the last one that still takes other jobs. If no worker can be drained for
+ * SUSPECT_WAIT_US, the suspect job starts beside other jobs. */
 static gboolean
 choose_suspect (HwWorker *worker)
 {
@@ -288,8 +300,8 @@ choose_suspect (HwWorker *worker)
          group->groups->tasks->now.monotonic_us - group->jobs->suspects_since_us >= SUSPECT_WAIT_US;
 }
 
-/* Returns: (nullable): the queue of the next job. @job: (out) (nullable): NULL for the first
- * entry of @level, (out). */
+/* Chooses the next job for the take. Returns: (nullable): its queue, or NULL if there is no job.
+ * @job: (out) (nullable): the job, or NULL if it is the first entry of @level, (out). */
 static HwJobQueue *
 choose (HwJobTake *self, HwJob **job, HwJobLevel **level)
 {
@@ -303,12 +315,14 @@ choose (HwJobTake *self, HwJob **job, HwJobLevel **level)
   next = hw_order_peek_job (queue, is_suspect);
   *job = (HwJob *) next.job;
   *level = next.level;
-  /* The budget is asked once for each reply, which is small enough to exceed it by. */
+  /* The budget is checked only once for each reply. A reply has few jobs, so it cannot exceed the
+   * budget by much. */
   if (*job == NULL && !self->may_add_jobs)
     self->may_add_jobs = hw_group_afford_start (group, HW_COST_JOBS, 1, 0);
   if (*job != NULL || self->may_add_jobs || g_tree_nnodes (group->jobs->all) < JOBS_MIN)
     return queue;
-  /* Retries need no further space, and are what frees it. */
+  /* The budget has no room for a new HwJob, so start one that exists already, such as a retry. That
+   * needs no further space, and finishing it frees some. */
   *job = hw_tree_peek (group->jobs->waiting);
   if (*job == NULL || ((*job)->is_suspect && self->worker->jobs.length > 0))
     return NULL;
@@ -369,15 +383,18 @@ gboolean
 hw_group_dispatch (HwGroup *self)
 {
   GQueue *parked = &self->queues->parked;
-  /* Until the scan has ended, a queue may be unknown that has the right to go first. */
+  /* No job starts until the scan has ended, because it may still find a queue that has the right to
+   * go first. */
   Fill fill = self->position->is_scanning || self->is_creating ? FILL_READING : FILL_MORE;
   guint n_skipped = 0;
 
-  /* A job that was acknowledged or has failed must not start again. */
+  /* Apply the outcomes of forgotten attempts first, because a job that was acknowledged or has
+   * failed must not start again. */
   if (fill == FILL_MORE && G_UNLIKELY (self->outcome_bytes > 0) &&
       (!hw_group_apply_outcomes (self, &n_skipped) || self->outcome_bytes > 0))
     fill = FILL_READING;
-  /* Each has a job to cancel, so as many return as there is room for reports. */
+  /* Each parked queue has a job to cancel, which makes a report. So schedule only as many of them
+   * as there is room for reports. */
   for (guint n = self->reports->n_cancelled; n <= HW_CANCEL_REPORTS_MAX && parked->length > 0; n++)
     hw_job_queue_schedule (g_queue_peek_head (parked));
   for (GList *at = self->takes->waiting.head, *next; at != NULL && fill != FILL_READING; at = next)
@@ -403,7 +420,8 @@ hw_group_dispatch (HwGroup *self)
   return n_skipped >= HW_SLICE_JOBS;
 }
 
-/* Nothing tells a group that the budget has space again, or that a wait is over. */
+/* Nothing wakes a group when the budget has room again or SUSPECT_WAIT_US has passed, so this polls
+ * for both. */
 void
 hw_group_tick_takes (HwGroup *self)
 {

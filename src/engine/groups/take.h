@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* Requests for jobs. Each is answered exactly once, and the jobs of one that fails or is cancelled
- * are released without the loss of an attempt. */
+/* Serves takes, which are the requests of workers for jobs. Each take is answered exactly once. If
+ * it fails or is cancelled, its jobs are released without using an attempt. */
 #pragma once
 
 #include "engine/groups/private.h"
@@ -8,8 +8,8 @@
 
 typedef struct _HwTakes
 {
-  GQueue waiting; /* HwJobTake (owned): for jobs */
-  GQueue filled;  /* HwJobTake (owned): for a commit, or for their turn to answer */
+  GQueue waiting; /* HwJobTake (owned): those that wait for jobs */
+  GQueue filled;  /* HwJobTake (owned): those that wait for a commit, or for their turn to answer */
   HwLogCache cache;
 } HwTakes;
 

@@ -7,15 +7,17 @@
 #include "engine/groups/reports.h"
 #include "engine/groups/workers.h"
 
-/* Starts are spaced this fraction wider than the rate requires, so that jitter on the way to the
- * workers does not exceed it. Up to CATCH_UP_US of that margin make up for late timers. */
+/* Starts are spaced wider than the rate requires, by a margin of 1 / MARGIN_DIVISOR, so that jitter
+ * on the way to the workers does not make them exceed the rate. Up to CATCH_UP_US of that margin
+ * are used to make up for late timers. */
 #define MARGIN_DIVISOR 50
 #define CATCH_UP_US    2000
 
-/* A reply that leaves this much too early is on time. */
+/* A reply may leave up to this much earlier than the rate allows. */
 #define EARLY_US 100
 
-/* A worker over HTTP is invisible between its requests. */
+/* A worker that uses HTTP is invisible between its requests, so a group says "no-worker" only after
+ * it has seen none for this long. */
 #define WORKER_GAP_US ((gint64) 2 * G_USEC_PER_SEC)
 
 /* A backlog is checked against the budget once in this many additions. */
@@ -85,7 +87,7 @@ hw_group_afford_backlog (HwGroup *self)
   return !self->throttle->is_over_budget;
 }
 
-/* @last_us: (inout). */
+/* Moves @last_us, (inout), forward by one start, as the rate counts it. */
 static void
 advance (const HwGroup *self, gint64 *last_us)
 {

@@ -8,7 +8,7 @@
 #define CHUNK_IDS 64
 #define BUCKETS   HW_UNFINISHED_BUCKETS
 
-/* Bytes of memory with all overhead. */
+/* The bytes of memory that a Chunk and a Backlog take, with all overhead. */
 #define CHUNK_BYTES   112
 #define BACKLOG_BYTES 192
 
@@ -20,7 +20,8 @@ typedef struct __attribute__ ((packed))
   guint16 bucket;
 } Entry;
 
-/* Has an entry for each id that is present, so that single old jobs cost little. */
+/* The unfinished events among CHUNK_IDS consecutive ids. It has entries only for the ids that are
+ * present, so that a single old job costs little. */
 typedef struct
 {
   guint64 first_id; /* a multiple of CHUNK_IDS */

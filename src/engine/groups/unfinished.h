@@ -12,14 +12,15 @@
  */
 typedef struct
 {
-  GTree *chunks;        /* owned: first id → the struct in unfinished.c (owned) */
-  GHashTable *backlogs; /* owned: HwPrincipal → the other struct there (owned) */
-  GPtrArray *slots;     /* owned: the same by number, except in the free slots */
-  GArray *free_slots;   /* owned, of guint */
-  guint64 *buckets; /* owned, nullable until it is needed: the backlogs by a hash of the topic */
+  GTree *chunks;        /* owned: first id → Chunk of unfinished.c (owned) */
+  GHashTable *backlogs; /* owned: HwPrincipal → Backlog of unfinished.c (owned) */
+  /* The same backlogs by slot number; the pointers in free slots are stale. */
+  GPtrArray *slots;   /* owned */
+  GArray *free_slots; /* owned, of guint */
+  guint64 *buckets;   /* owned, nullable until it is needed: the backlogs by a hash of the topic */
   guint64 n_events;
-  guint64 n_runs;        /* of consecutive ids; one that crosses a chunk counts twice */
-  guint64 bytes;         /* of their envelopes */
+  guint64 n_runs; /* the runs of consecutive ids; a run counts once in each chunk that it touches */
+  guint64 bytes;  /* of their envelopes */
   HwHoldings principals; /* the backlogs by size */
 } HwUnfinished;
 
@@ -33,7 +34,8 @@ typedef struct
 void hw_unfinished_init (HwUnfinished *self);
 void hw_unfinished_clear (HwUnfinished *self);
 
-/* Both return whether that was the first or last reference. @size: (out). */
+/* These two return whether the reference was the first or the last one to the event. @size: (out):
+ * the size of the event. */
 gboolean hw_unfinished_ref (HwUnfinished *self, const HwEvent *event);
 gboolean hw_unfinished_unref (HwUnfinished *self, guint64 id, gsize *size);
 
@@ -41,8 +43,8 @@ gboolean hw_unfinished_unref (HwUnfinished *self, guint64 id, gsize *size);
 HwUnfinishedEvent hw_unfinished_next (const HwUnfinished *self, guint64 id);
 /* Returns: the id of the last event up to @id, or 0. */
 guint64 hw_unfinished_previous (const HwUnfinished *self, guint64 id);
-/* Goes down from @id over the events that have at least @n_refs references. Returns: the first id
- * that is not one of them, but at least @min_id. */
+/* Skips downward from @id over consecutive events that have at least @n_refs references. Returns:
+ * the first id that is not such an event, but at least @min_id. */
 guint64 hw_unfinished_skip_down (const HwUnfinished *self,
                                  guint64 id,
                                  guint64 min_id,
@@ -55,5 +57,5 @@ guint64 hw_unfinished_get_backlog (const HwUnfinished *self, const HwPrincipal *
 guint16 hw_unfinished_get_bucket (const HwEvent *event);
 /* Returns: (transfer none): the backlog of each bucket. */
 const guint64 *hw_unfinished_get_buckets (HwUnfinished *self);
-/* Bytes of memory. */
+/* Returns: the bytes of memory that @self takes. */
 guint64 hw_unfinished_measure (const HwUnfinished *self);

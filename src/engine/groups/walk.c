@@ -17,7 +17,7 @@
 /* Changing a job that has a record counts as this much work. */
 #define RECORD_WORK 8
 
-/* The answer takes this many bytes for a unit of work. */
+/* Adding this many bytes to the answer counts as one unit of work. */
 #define BYTES_PER_WORK 256
 
 /* A descending walk skips unfinished events without reading them. SKIPS_PER_WORK of them count as
@@ -25,8 +25,8 @@
 #define SKIPS_PER_WORK 64
 #define SKIPS_MAX      65536
 
-/* Returns: the first id from the current one on that may have an event. A restore leaves a gap of
- * more ids than a walk could ever visit. */
+/* Returns: the first id from the current one on that may have an event. Gaps are skipped, because a
+ * restore leaves a gap of more ids than a walk could ever visit. */
 static guint64
 find_event_id (const HwJobQuery *self)
 {
@@ -85,8 +85,8 @@ find_lower_event_id (const HwJobQuery *self, guint64 id)
   return id >= hw_groups_get_first_kept (self->groups) ? id : 0;
 }
 
-/* The newest ids are often a long backlog, which this passes without reading its events. Returns:
- * the highest id up to the current one that may have a finished job, or 0. It need not look below
+/* Returns: the highest id up to the current one that may have a finished job, or 0. The newest ids
+ * are often a long backlog, which this skips without reading its events. It need not look below
  * @min_id. @work: (inout). */
 static guint64
 find_lower_finished_id (const HwJobQuery *self, guint64 min_id, int *work)
@@ -135,7 +135,8 @@ find_lower_id (const HwJobQuery *self, int *work)
   return MAX (id, event_id);
 }
 
-/* @event: (out) (nullable): NULL if the bus no longer has it. FALSE until the disk answers. */
+/* Gets the event with the current id. @event: (out) (nullable): NULL if the bus no longer has it.
+ * Returns: FALSE while the event is being read from the disk. */
 static gboolean
 load_event (HwJobQuery *self, HwEvent **event)
 {
@@ -152,7 +153,8 @@ load_event (HwJobQuery *self, HwEvent **event)
   return *event != NULL || is_lost;
 }
 
-/* A token has the principal of earlier tokens of its name, but their jobs are not its own. */
+/* Whether the caller may track its principal's job from @origin. A token has the same principal as
+ * earlier tokens with its name, but their jobs are not its own, so the time is checked too. */
 static gboolean
 may_track (const HwJobQuery *self, HwOrigin origin)
 {
@@ -165,7 +167,8 @@ may_track (const HwJobQuery *self, HwOrigin origin)
                           origin.topic);
 }
 
-/* @origin: its topic is (nullable), and then only the principal is checked. */
+/* Whether a job from @origin passes the filters of the selection, and the caller may see it. If the
+ * topic of @origin is NULL, only the principal is checked. */
 static gboolean
 matches (const HwJobQuery *self, const HwGroup *group, HwOrigin origin)
 {
@@ -229,7 +232,8 @@ get_length (const char *text)
   return text != NULL ? strlen (text) : 0;
 }
 
-/* @group, @event: (nullable). Returns: FALSE if the page is full. */
+/* Adds the current job to the page. @group, @event: (nullable). Returns: FALSE if the page is
+ * full. */
 static gboolean
 add_item (HwJobQuery *self, HwGroup *group, HwJobStatus status, HwEvent *event)
 {
@@ -238,7 +242,8 @@ add_item (HwJobQuery *self, HwGroup *group, HwJobStatus status, HwEvent *event)
 
   if (group != NULL)
     hw_group_describe_job (group, &info);
-  /* These two reveal the machines and the code of the workers. */
+  /* A caller who only tracks its jobs does not get these two members, because they reveal the
+   * machines and the code of the workers. */
   if (hw_query_is_tracked (self, group))
     info.worker = info.stack = NULL;
   self->bytes += (event != NULL ? hw_event_get_size (event) : 0) + get_length (info.reason) +
@@ -267,7 +272,8 @@ is_selected (const HwJobQuery *self, HwJobStatus status)
                                           : (self->selection.states & 1u << status) != 0;
 }
 
-/* Whether the state of the current job, which is not known without its event, can be selected. */
+/* Whether the current job, whose status is not known without its event, could have a selected
+ * status. */
 static gboolean
 may_be_selected (const HwJobQuery *self, const HwGroup *group)
 {
@@ -284,7 +290,8 @@ is_skipped_retry (const HwJobQuery *self, const HwGroup *group)
                                                            : self->selection.skips_others;
 }
 
-/* Saves reading the events of other principals. */
+/* Whether the principal of the current job rules it out. `unfinished` knows that principal, which
+ * saves reading the event. */
 static gboolean
 is_of_other_principal (const HwJobQuery *self, const HwGroup *group)
 {
@@ -296,7 +303,8 @@ is_of_other_principal (const HwJobQuery *self, const HwGroup *group)
   return event.id == self->id && !matches (self, group, (HwOrigin){ event.principal });
 }
 
-/* Each cancelled job gets a report, so a change keeps pace with those. */
+/* Pauses the walk until more reports have been sent, or fails it if they are stuck. Each cancelled
+ * job gets a report, so the walk must not get far ahead of them. */
 static HwWalkStatus
 await_reports (const HwGroup *group, GError **error)
 {
@@ -308,7 +316,7 @@ await_reports (const HwGroup *group, GError **error)
   return HW_WALK_END;
 }
 
-/* @event: (nullable) unless the state of the job is open. */
+/* @event: (nullable) unless the status of the job is HW_STATUS_OPEN without it. */
 static void
 cancel (HwGroup *group, guint64 id, const HwEvent *event)
 {
@@ -325,10 +333,11 @@ cancel (HwGroup *group, guint64 id, const HwEvent *event)
     hw_job_level_cancel (level, id, topic);
 }
 
-/* The current id in one group. */
+/* The job with the current id in one group, which the walk may select. */
 typedef struct
 {
-  HwGroup *group;     /* borrowed, nullable: only in a list of jobs */
+  /* NULL for an unclaimed event, which occurs only in a list of jobs. */
+  HwGroup *group;     /* borrowed, nullable */
   HwJobStatus status; /* a guess until select_job() */
   HwEvent *event;     /* borrowed, nullable */
   HwWalkStatus step;  /* how the walk continues if the job is not selected */
@@ -419,7 +428,8 @@ list_job (HwJobQuery *self, Candidate *job, int *work, GError **error)
   if (!select_job (self, job, TRUE, work, error))
     return job->step;
   g_assert (job->group != NULL || self->operation == HW_OPERATION_LIST_JOBS);
-  /* A dead letter of this older list always has its event. */
+  /* LIST_FAILED is the older operation, whose items always have an event. A failed job whose event
+   * is gone is therefore counted as lost instead of being listed. */
   if (self->operation == HW_OPERATION_LIST_FAILED && job->event == NULL)
     hw_job_lose (hw_job_find (job->group, self->id));
   else

@@ -1,13 +1,18 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* A query, and its walk: that visits the selected jobs, by id and then by group, and lists,
- * watches, cancels or retries each. It reads an event only where the group cannot tell enough
- * without it. */
+/* The state of a query, and its walk over the jobs. The walk visits the selected jobs, by id and
+ * then by group, and lists, watches, cancels or retries each. It reads an event only where the
+ * group cannot tell enough without it.
+ *
+ * A query for LIST_JOBS begins in the phase WATCHING, in which a first walk finds its unfinished
+ * jobs. If it is to wait, WAITING and COMMITTING follow. In WALKING, a second walk then collects
+ * the page. A query that changes jobs begins with WALKING, and ends with COMMITTING. */
 #pragma once
 
 #include "engine/groups/private.h"
 #include "engine/log/cache.h"
 
-/* Units of work: looking at a job is 1. */
+/* The work of one turn is limited, and counted in units. Looking at a job takes one unit, and
+ * getting its event takes HW_EVENT_WORK. */
 #define HW_TURN_WORK  (8 * HW_SLICE_JOBS)
 #define HW_EVENT_WORK 4
 
@@ -16,41 +21,43 @@
 typedef enum
 {
   HW_QUERY_WATCHING,
-  HW_QUERY_WAITING,    /* for its jobs to finish */
-  HW_QUERY_COMMITTING, /* `flush` has their outcomes, or the changes of the walk */
+  HW_QUERY_WAITING, /* for its jobs to finish */
+  /* Waits for `flush`, which has the outcomes of those jobs or the changes of the walk. */
+  HW_QUERY_COMMITTING,
   HW_QUERY_WALKING,
 } HwQueryPhase;
 
 typedef enum
 {
   HW_WALK_ON,
-  HW_WALK_READING, /* it goes on when the disk has answered */
-  HW_WALK_PAUSED,  /* something else will wake it */
-  HW_WALK_END,     /* of a walk */
+  HW_WALK_READING, /* the walk goes on when the disk has answered */
+  HW_WALK_PAUSED,  /* the walk waits for a commit or for reports, which will wake the groups */
+  HW_WALK_END,     /* the walk is complete, or has failed */
 } HwWalkStatus;
 
 struct _HwJobQuery
 {
   HwGroups *groups;  /* borrowed, owns self */
-  HwLogCache *cache; /* borrowed: that of all queries */
-  GQueue *list;      /* borrowed: has `link` */
+  HwLogCache *cache; /* borrowed: shared by all queries of the bus */
+  GQueue *list;      /* borrowed: the list of HwQueries that contains `link` */
   GList link;
   HwSelection selection; /* owns its members */
   HwOperationId operation;
   guint32 account;
-  guint n_places;         /* among the requests that wait */
+  guint n_places;         /* what it counts toward the limit on waiting requests */
   HwStanding *standing;   /* owned; NULL for a caller that never loses a permission */
   HwPrincipal *principal; /* owned: of the caller */
   HwCost charged;
   gint64 start_us;
-  gint64 end_us; /* of its wait; 0: it does not wait */
+  gint64 end_us; /* monotonic: when it stops waiting; 0 if it does not wait */
   HwTask timeout;
 
   HwQueryPhase phase;
-  guint64 last_id;   /* of the log, or the number of the last report, at its arrival */
-  guint64 id;        /* the walk goes on with this one, or a later one in its order */
+  /* The last id that the walk visits, or the number of the last report to wait for. */
+  guint64 last_id;
+  guint64 id;        /* the walk goes on with this id, or a later one in its order */
   guint index;       /* of the next group for that id */
-  guint next_listed; /* in the `ids` of the selection */
+  guint next_listed; /* the next index in the `ids` of the selection */
   guint64 flush;
   GPtrArray *watches; /* owned: HwJobWatch (owned), in the order of the walk */
   guint next_watch;
@@ -70,14 +77,14 @@ hw_query_is_list (const HwJobQuery *self)
   return self->operation == HW_OPERATION_LIST_JOBS || self->operation == HW_OPERATION_LIST_FAILED;
 }
 
-/* Returns: what leads from one id of the walk to the next. */
+/* Returns: the difference from one id of the walk to the next. */
 static inline gint64
 hw_query_get_step (const HwJobQuery *self)
 {
   return self->selection.is_descending ? -1 : 1;
 }
 
-/* @group: (nullable). */
+/* Whether the caller may see only its own jobs in @group, (nullable). */
 static inline gboolean
 hw_query_is_tracked (const HwJobQuery *self, const HwGroup *group)
 {

@@ -27,7 +27,8 @@ hw_group_notify (HwGroup *self, guint64 id, HwJobStatus status)
     hw_groups_wake (self->groups);
 }
 
-/* The key of an entry points into its first watch. */
+/* Replaces the list of watches of the job @id. The entry is removed and inserted again, because its
+ * key points into the first watch. */
 static void
 set_watches (HwGroup *self, guint64 id, GList *watches)
 {
