@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Publishes scheduled events when they are due, in their order. Many are in progress at once, so
- * that they share commits. When one is refused for a temporary reason, all later ones are recalled,
- * because they would overtake it. A full queue, an absent required handler and the rate limit of a
- * recurring event hold back only one principal, which must not be able to starve the others. A lack
- * of room for a value holds back only its topic, because a later event may be the removal that
- * makes room.
+ * that they share commits. When one is refused for a temporary reason, all later ones in progress
+ * are recalled, because they would overtake it. A recalled event is skipped, and published again
+ * later.
+ *
+ * A full bus, an absent required handler and the rate limit of a recurring event hold back only the
+ * events of one principal, which must not be able to starve the others. A lack of room for a
+ * retained value holds back only its topic, because a later event may be the removal that makes
+ * room.
  *
  * A recurring event stays one item with one record, which the commit of each occurrence rewrites
  * with the next time. It can be removed while an occurrence is in progress. That occurrence is then
@@ -20,10 +23,12 @@
 #define IN_PROGRESS_MAX       256
 #define IN_PROGRESS_BYTES_MAX ((gsize) 4 * 1024 * 1024)
 
-/* Trying a blocked queue again takes a small part of this time. */
+/* The interval between retries grows by this much for each blocked queue. Retrying a queue takes
+ * far less, so retries use only a small part of the time. */
 #define QUEUE_RETRY_US 100
 
-/* For each principal. Every success lets a further topic try. */
+/* Each retry unblocks this many topics of each principal. Every event that is then published from
+ * such a topic unblocks a further one. */
 #define TOPICS_PER_RETRY 8
 
 #define RETRY_US        100000
@@ -35,9 +40,11 @@
 #define STALLED_PER_TICK 4096
 
 #define REWOUND_PER_SLICE 256
-/* Each leader of a cluster bus may be up to a second away from the clock of the database. */
+/* Each leader of a cluster bus may be up to a second away from the clock of the database, so two
+ * leaders may differ by this much. */
 #define LEADERS_APART_MS 2000
 
+/* One publish of a due event, until its answer. */
 typedef struct
 {
   HwSchedule *schedule; /* owned */
@@ -45,7 +52,7 @@ typedef struct
   GList link;
   const HwBatch *batch; /* borrowed, outlives self */
   gsize size;
-  gint64 next_ms; /* of a recurring event */
+  gint64 next_ms; /* the next time of a recurring event */
   gboolean is_recalled;
 } Attempt;
 
@@ -109,7 +116,7 @@ on_unblock (gpointer owner, HwInstant now)
   hw_schedule_wake (self);
 }
 
-/* @queue: (nullable): NULL holds back all events. */
+/* Blocks @queue until the next retry. If @queue is NULL, this pauses all events for @wait_us. */
 static void
 hold_back (HwSchedule *self, HwTimetableQueue *queue, gint64 wait_us)
 {
@@ -122,7 +129,8 @@ hold_back (HwSchedule *self, HwTimetableQueue *queue, gint64 wait_us)
   arm_unblock (self);
 }
 
-/* Whether @error says that the value of @batch lacks room which it can get later. */
+/* Whether @error says that there is no room for the retained value of @batch now, although the
+ * value is small enough to fit later. */
 static gboolean
 is_shortage (HwSchedule *self, const HwBatch *batch, const GError *error)
 {
@@ -130,7 +138,8 @@ is_shortage (HwSchedule *self, const HwBatch *batch, const GError *error)
          hw_value_check_size (batch->events->pdata[0], self->bus->limits, NULL);
 }
 
-/* Unlike a full queue, this may last until somebody steps in, so the journal is told. */
+/* Holds back the topic of @item until there is room for its value. Unlike a full bus, this may last
+ * until somebody steps in, so it is noted for the journal. */
 static void
 wait_for_room (HwSchedule *self, HwScheduleItem *item, const GError *error)
 {
@@ -143,6 +152,7 @@ wait_for_room (HwSchedule *self, HwScheduleItem *item, const GError *error)
 
 /* --- Outcomes -------------------------------------------------------------------------------- */
 
+/* Keeps an event that was refused permanently, with the reason, so that callers can list it. */
 static void
 set_aside (HwSchedule *self, HwScheduleItem *item, const GError *error)
 {
@@ -189,14 +199,15 @@ recur (HwSchedule *self, HwScheduleItem *item, gint64 stored_ms)
 {
   gint64 next_ms = stored_ms;
 
-  /* The commit may have taken several periods. */
+  /* The commit may have taken several periods, whose occurrences are skipped. */
   if (self->bus != NULL)
     next_ms =
       MAX (next_ms, hw_schedule_entry_get_next_ms (&item->entry,
                                                    hw_schedule_note_time (self, self->tasks->now)));
   hw_timetable_set_time (&self->timetable, item, next_ms);
   hw_timetable_set_flags (&self->timetable, item, item->flags & ~HW_ITEM_PUBLISHING);
-  /* In a cluster, the append of the next occurrence could overtake this record. */
+  /* Store the time if it differs from the one that was committed with the occurrence. In a cluster
+   * it is not stored, because the append of the next occurrence could overtake this record. */
   if (self->bus == NULL || item->flags != 0 || next_ms == stored_ms ||
       hw_log_is_in_cluster (self->bus->log))
     return;
@@ -214,7 +225,8 @@ conclude (HwSchedule *self, const Attempt *attempt, const GError *error)
     hw_timetable_unblock_topics (&self->timetable, item->lane, 1);
   if (is_published && hw_schedule_entry_recurs (&item->entry))
     recur (self, item, attempt->next_ms);
-  /* A duplicate had no commit that would have deleted its record. */
+  /* The commit of an event deletes its record. A duplicate has had no such commit, so its record is
+   * deleted here. */
   else if (is_published)
     finish (self, item, attempt->batch->is_repetition);
   else if (self->bus == NULL || error == NULL || hw_error_is_temporary (error) ||
@@ -231,7 +243,8 @@ on_published (HwBatch *batch, const GError *error, gpointer user_data)
   HwSchedule *self = attempt->schedule;
   HwScheduleItem *item = attempt->item;
 
-  /* A later event of the topic may have got a queue meanwhile, from which it would overtake. */
+  /* The item is going to wait again. If its topic has got a queue of its own meanwhile, the item
+   * has to join it, or the later events in that queue would overtake it. */
   if (item != NULL && (error != NULL || batch->is_skipped))
     hw_timetable_divert (&self->timetable, item, FALSE);
   if (self->bus != NULL && item != NULL && error != NULL && hw_error_is_temporary (error))
@@ -282,7 +295,8 @@ hw_schedule_keep (HwSchedule *self, HwScheduleItem *item)
   const Attempt *attempt = find_attempt (self, item);
   HwScheduleItem stored = *item;
 
-  /* An occurrence is on the disk some time before its answer arrives. */
+  /* An occurrence is on the disk some time before its answer arrives. If this one is, the record
+   * must have the next time, or a crash would repeat the occurrence. */
   if (attempt != NULL && attempt->batch->is_stored)
     stored.entry.at_ms = attempt->next_ms;
   hw_timetable_put_record (&self->timetable, &stored);
@@ -311,7 +325,8 @@ publish (HwSchedule *self, HwScheduleItem *item, HwInstant now)
   Attempt *attempt;
   gint64 wait_us;
 
-  /* The rules of the machine that has accepted the event are unknown to the leader. */
+  /* In a cluster, the permission is not checked again, because the leader does not know the access
+   * rules of the machine that has accepted the event. */
   caller.may_all |= hw_log_is_in_cluster (self->bus->log);
   if (!hw_log_is_in_cluster (self->bus->log) &&
       !self->host->restore_standing (self->engine, entry->names, &caller, &error))
@@ -336,7 +351,8 @@ publish (HwSchedule *self, HwScheduleItem *item, HwInstant now)
   batch->schedule.is_due = TRUE;
   batch->account = hw_caller_get_account (&caller);
   batch->schedule.prepaid = hw_schedule_entry_recurs (entry) ? NULL : entry->event;
-  /* Looking first spares the handlers, the metrics and the journal a refusal for each retry. */
+  /* Check for room before publishing. Otherwise each retry would call the handlers, and would count
+   * as a refusal in the metrics and the journal. */
   if (batch->has_values &&
       !hw_values_check (self->bus->log->values, batch, self->bus->limits, &error) &&
       is_shortage (self, batch, error))
@@ -344,7 +360,7 @@ publish (HwSchedule *self, HwScheduleItem *item, HwInstant now)
       wait_for_room (self, item, error);
       return;
     }
-  /* Scheduling has paid for only one event. */
+  /* Scheduling was charged to the rate limit as one event, so each occurrence is charged here. */
   if (hw_schedule_entry_recurs (entry) &&
       !self->host->charge (self->engine, &caller, self->bus, batch, now))
     {
@@ -373,8 +389,9 @@ publish (HwSchedule *self, HwScheduleItem *item, HwInstant now)
   self->host->publish (self->engine, &caller, self->bus, g_steal_pointer (&batch), now);
 }
 
-/* Whether @item has to wait for the answer to an earlier event. `pre` handlers keep only the order
- * of each principal. */
+/* Whether @item has to wait for the answer to an earlier event. That is so while events are
+ * recalled or too many are in progress. With `pre` handlers, it also waits behind an event of
+ * another principal, because handlers keep only the order within each principal. */
 static gboolean
 must_wait (HwSchedule *self, const HwScheduleItem *item)
 {
@@ -396,7 +413,8 @@ on_due (gpointer owner, HwInstant now)
     {
       if (self->bus->is_closing || must_wait (self, item))
         return;
-      /* A move copies the records in slices, and would miss a change. */
+      /* Publish nothing while the bus moves to another storage. The move copies the records in
+       * slices, and would miss a change. */
       if (hw_bus_is_moving (self->bus))
         hold_back (self, NULL, RETRY_US);
       if (i == HW_DISPATCH_EVENTS)
@@ -436,7 +454,8 @@ hw_schedule_get_rewound_ms (const HwSchedule *self, const HwScheduleEntry *entry
 
   if (!hw_schedule_entry_follows_clock (entry) || calendar->zone->rules == NULL)
     return entry->at_ms;
-  /* A new leader must not repeat the occurrence that the last one has just published. */
+  /* A new leader whose clock is slightly behind must not repeat the occurrence that the previous
+   * leader has just published. */
   if (hw_log_is_in_cluster (self->timetable.log) &&
       entry->at_ms <=
         hw_cron_get_next_ms (&calendar->cron, calendar->zone->rules, now_ms + LEADERS_APART_MS))
@@ -444,14 +463,15 @@ hw_schedule_get_rewound_ms (const HwSchedule *self, const HwScheduleEntry *entry
   return MIN (hw_cron_get_next_ms (&calendar->cron, calendar->zone->rules, now_ms), entry->at_ms);
 }
 
-/* Lets a tick begin another search. */
+/* Makes a later tick begin another rewind. */
 static void
 rewind_later (HwSchedule *self)
 {
   self->rewind.latest_us = G_MAXINT64;
 }
 
-/* Returns: whether it has put a record. */
+/* Moves @item to its next match if that is earlier than its time. Returns: whether it has passed a
+ * record to the store, which the caller has to commit. */
 static gboolean
 rewind_item (HwSchedule *self, HwScheduleItem *item, HwInstant now)
 {
@@ -460,7 +480,7 @@ rewind_item (HwSchedule *self, HwScheduleItem *item, HwInstant now)
   if (!hw_schedule_entry_follows_clock (&item->entry))
     return FALSE;
   self->rewind.awaits_zone |= item->entry.calendar->zone->rules == NULL;
-  /* A commit with its record is in progress. */
+  /* A commit with the record of the item is in progress, so leave the item to a later rewind. */
   if ((item->flags & ~HW_ITEM_STALLED) != 0)
     {
       rewind_later (self);
@@ -471,7 +491,8 @@ rewind_item (HwSchedule *self, HwScheduleItem *item, HwInstant now)
     return FALSE;
   hw_timetable_set_time (&self->timetable, item, at_ms);
   self->rewind.n_moved++;
-  /* The append of the occurrence could overtake the record, and the next leader searches anyway. */
+  /* In a cluster the new time is not stored. The append of the occurrence could overtake the
+   * record, and the next leader does a rewind of its own anyway. */
   if (hw_log_is_in_cluster (self->timetable.log))
     return FALSE;
   hw_timetable_put_record (&self->timetable, item);
@@ -533,8 +554,8 @@ log_shortage (HwSchedule *self, HwInstant now)
   self->next_shortage_log_us = now.monotonic_us + LOG_INTERVAL_US;
 }
 
-/* Lets the events go on whose time zone has come back. They are due, so they are among the first.
- */
+/* Lets stalled events go on if their time zone is available again. They are due, so the search can
+ * end at the first event that is not. */
 static void
 review_stalled (HwSchedule *self, HwInstant now)
 {
@@ -578,7 +599,7 @@ hw_schedule_tick (HwSchedule *self, HwInstant now)
     hw_schedule_rewind (self);
   if (self->has_stalled)
     review_stalled (self, now);
-  /* The clocks may have moved apart since the timer was set. */
+  /* The clock of the database may have moved against the local one since the timer was set. */
   if (hw_log_is_in_cluster (timetable->log) && hw_timer_is_set (&self->task.timer))
     hw_schedule_wake (self);
   log_shortage (self, now);

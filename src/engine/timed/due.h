@@ -1,4 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* The state of a schedule, which schedule.c and due.c share, and the functions that due.c offers to
+ * schedule.c. */
 #pragma once
 
 #include "engine/timed/schedule.h"
@@ -6,18 +8,20 @@
 
 G_BEGIN_DECLS
 
-/* The search for calendar events whose time stems from a clock that was ahead. */
+/* The state of a rewind. After the wall clock has been set back, calendar events may have times
+ * that were calculated while it was ahead. A rewind searches the schedule for them in slices, and
+ * moves them to their next match by the present clock. */
 typedef struct
 {
   HwTask task;
-  HwSchedulePosition after; /* the next slice */
-  gint64 latest_us;         /* no time was calculated from a later reading of the clock */
+  HwSchedulePosition after; /* the next slice begins after this position */
+  gint64 latest_us;         /* the latest reading of the clock from which a time was calculated */
   gboolean awaits_zone;     /* the last search met an event whose zone was not loaded */
   guint64 n_moved;
 } HwRewind;
 
-/* schedule.c serves the callers, and due.c publishes their events. A GRcBox, which each unanswered
- * commit or publish holds. */
+/* schedule.c serves the callers, and due.c publishes their events. This is a GRcBox, and each
+ * commit or publish in progress holds a reference. */
 struct _HwSchedule
 {
   HwTimetable timetable;
@@ -27,8 +31,10 @@ struct _HwSchedule
   HwBus *bus;           /* borrowed; NULL after hw_schedule_free() */
   HwTasks *tasks;       /* borrowed, as long as `bus` is set */
   guint n_at_stop;      /* events that a bus in memory had at the last stop */
-  GQueue cancellations; /* of the struct in schedule.c (owned): between two slices */
-  GQueue parked;        /* likewise: publishes that wait for a time zone, or behind one that does */
+  GQueue cancellations; /* Cancellation of schedule.c (owned): those between two slices */
+  /* Parked of schedule.c (owned): publishes that wait for a time zone, and the requests behind
+   * them. */
+  GQueue parked;
   HwTask unpark;
   HwReplacements *replacements; /* borrowed, as long as `bus` is set */
 
@@ -40,34 +46,36 @@ struct _HwSchedule
   HwTask task;
   HwTask unblock;
   HwRewind rewind;
-  guint n_blocked;    /* queues, when it last ran */
-  GQueue in_progress; /* of the struct in due.c (owned by its batch), in order */
+  guint n_blocked;    /* the queues that the last run of `unblock` has unblocked */
+  GQueue in_progress; /* Attempt of due.c (owned by its batch), in order */
   gsize in_progress_bytes;
-  guint n_recalled; /* of these */
+  guint n_recalled; /* the attempts in progress that are recalled */
   gint64 paused_until_us;
   gboolean has_stalled;        /* some items may have HW_ITEM_STALLED */
-  HwSchedulePosition reviewed; /* the search for those has come this far */
-  guint n_refused;             /* since the last line in the journal */
-  char *refusal;               /* owned, nullable: the first of them */
+  HwSchedulePosition reviewed; /* the search for such items has come this far */
+  guint n_refused;             /* the events refused since the last line in the journal */
+  char *refusal;               /* owned, nullable: describes the first of those refusals */
   gint64 next_log_us;
   char *shortage; /* owned, nullable: why an event was delayed since the last tick */
   gint64 next_shortage_log_us;
 };
 
 void hw_schedule_unref (HwSchedule *self);
-/* Arms the timer, after the waiting events have changed. */
+/* Sets the timer for the first waiting event. Call this after the waiting events have changed. */
 void hw_schedule_wake (HwSchedule *self);
-/* These two complete and undo the removal of @item, of which an occurrence may be in progress. */
+/* When the commit of a removal has ended, the first function completes the removal of @item, and
+ * the second undoes it. Both allow for an occurrence of the item that is still being published. */
 void hw_schedule_remove (HwSchedule *self, HwScheduleItem *item);
 void hw_schedule_keep (HwSchedule *self, HwScheduleItem *item);
 
-/* Begins the search of HwRewind. */
+/* Begins a rewind; see HwRewind. */
 void hw_schedule_rewind (HwSchedule *self);
 /* Returns: the time of @entry, or its next match if it follows the clock and that is earlier. */
 gint64 hw_schedule_get_rewound_ms (const HwSchedule *self,
                                    const HwScheduleEntry *entry,
                                    HwInstant now);
-/* Like hw_schedule_get_time(), for a reading from which the time of an event is calculated. */
+/* Like hw_schedule_get_time(), but also remembers the reading, so that a tick notices if the clock
+ * is set back behind it. Use this when the time of an event is calculated from the result. */
 HwInstant hw_schedule_note_time (HwSchedule *self, HwInstant now);
 
 static inline HwInstant

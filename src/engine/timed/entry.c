@@ -9,21 +9,24 @@
 #include <string.h>
 
 /* A record is a line with the text of a GVariant, and then the event. The line has the time, the
- * key, whether that is a name, the caller, the owner, and the time and reason of a refusal. Format
- * 3 has only the line, with the event in place of the last three. The record of a recurring event
- * begins with its period and a blank, or with the line "cron ZONE EXPRESSION". headway.claim() in
- * the database looks for that word. */
+ * key, whether the key is a name, the caller, the owner, and the time and reason of a refusal.
+ * Format 3 of the database has only the line, with the event in place of the last three members.
+ *
+ * The record of a recurring event begins with its period and a space, or with the line "cron ZONE
+ * EXPRESSION". The SQL function headway.claim() of a cluster looks for the word "cron". */
 #define CALENDAR_WORD "cron "
 #define LINE_TYPE     "(xmsbuubsmsxms)"
 #define LINE_TYPE_3   "(xmsbuubss)"
 
-/* Bytes beside the strings: in the trees of the schedule, and in the record. */
+/* The bytes that an entry takes beside its strings: in the trees of the schedule, in its record,
+ * and for a period or a calendar. */
 #define MEMORY_EXTRA   256
 #define RECORD_EXTRA   100
 #define PERIOD_EXTRA   12
 #define CALENDAR_EXTRA 64
 
-/* When it is due, a retained event turns into a value and a key, each with overhead of its own. */
+/* When it is due, a retained event turns into a value and a key, each with overhead of its own.
+ * That is charged in advance. */
 #define VALUE_EXTRA 192
 
 void

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* The data of one scheduled event, its cost, and the record in which it is stored. */
 #pragma once
 
 #include "base/cron.h"
@@ -29,11 +30,12 @@ typedef struct
   char *key;            /* owned, nullable */
   gboolean is_named;    /* the key is a name for `replace`, not an idempotency key */
   gint64 every_ms;      /* the period, or 0 */
-  gint64 refused_ms;    /* when it was set aside; 0: it still waits */
-  char *reason;         /* owned GRefString, nullable: why it was set aside */
+  gint64 refused_ms;    /* when it was refused permanently; 0 if it still waits */
+  char *reason;         /* owned GRefString, nullable: why it was refused */
   HwCalendar *calendar; /* owned, nullable */
 
-  /* As in HwBatch; not stored. */
+  /* These two are copied from `cluster` of the HwBatch, and are not stored. They tell a
+   * cancellation whether the event came before it. */
   guint64 transaction;
   guint64 delivery;
 
@@ -41,7 +43,8 @@ typedef struct
   HwOwner owner;
   guint32 uid;
   gboolean may_all;
-  char *names; /* owned GRefString: separated by newlines; for a token, its identity */
+  /* The names of the caller, separated by newlines; for a token, its identity. */
+  char *names; /* owned GRefString */
 } HwScheduleEntry;
 
 static inline gboolean
@@ -50,21 +53,22 @@ hw_schedule_entry_recurs (const HwScheduleEntry *self)
   return self->every_ms > 0 || self->calendar != NULL;
 }
 
-/* Whether it is a calendar event whose minute or hour starts with `*`. */
+/* Whether this is a calendar event whose minute or hour starts with `*`. Only such events move when
+ * the clock is set back. */
 static inline gboolean
 hw_schedule_entry_follows_clock (const HwScheduleEntry *self)
 {
   return self->calendar != NULL && self->calendar->cron.follows_clock;
 }
 
-/* Precondition: it has its caller. FALSE if @cron or the name @zone is malformed. */
+/* Precondition: the caller of the entry is set, because its account pays for the zone. FALSE if
+ * @cron or the name @zone is malformed. */
 gboolean hw_schedule_entry_set_calendar (HwScheduleEntry *self,
                                          const char *cron,
                                          const char *zone,
                                          HwZones *zones);
 /* Whether both recur at the same times. */
 gboolean hw_schedule_entry_recurs_like (const HwScheduleEntry *self, const HwScheduleEntry *other);
-/* Fills in the caller. */
 void hw_schedule_entry_set_caller (HwScheduleEntry *self, const HwCaller *caller);
 void hw_schedule_entry_clear (HwScheduleEntry *self);
 HwCost hw_schedule_entry_measure (const HwScheduleEntry *self);
@@ -75,7 +79,7 @@ gint64 hw_schedule_entry_get_next_ms (const HwScheduleEntry *self, HwInstant now
 /* These two return (transfer full) the name and the text of the record. */
 char *hw_schedule_entry_name (const HwScheduleEntry *self);
 char *hw_schedule_entry_print (const HwScheduleEntry *self);
-/* @self: all zeros; to be cleared also after FALSE. */
+/* @self: must be all zeros, and has to be cleared even after a failure. */
 gboolean hw_schedule_entry_parse (HwScheduleEntry *self,
                                   const char *name,
                                   const char *text,

@@ -9,7 +9,8 @@
  * has refused it. */
 #define RETRY_US 200000
 
-/* Values are restored one at a time. This is the longest pause that keeps the others waiting. */
+/* A publisher that reconnects restores its values one at a time. Its remaining values are kept for
+ * this long after each one that it restores. */
 #define RESTORING_US (2 * G_TIME_SPAN_SECOND)
 
 struct _HwExpiries
@@ -42,8 +43,8 @@ expiry_free (gpointer data)
   g_free (self);
 }
 
-/* The store takes the batches of different principals in turns, so a newer value may have overtaken
- * the removal, or may yet do so. */
+/* Whether the removal in @batch still applies. The store takes the batches of different principals
+ * in turns, so a newer value may have overtaken the removal, or may yet do so. */
 static gboolean
 is_removal_wanted (HwBatch *batch, HwLog *log)
 {
@@ -81,7 +82,8 @@ new_removal (const Expiry *self, HwInstant now)
   return batch;
 }
 
-/* The removal frees @owner when it is published, which may be before this returns. */
+/* Publishes the removal of the value. That frees @owner, possibly before hw_bus_publish() returns,
+ * so the timer for a retry is set first. */
 static void
 on_due (gpointer owner, HwInstant now)
 {
@@ -112,7 +114,8 @@ get_ttl_end_us (const HwEvent *value)
   return ttl_ms > 0 ? hw_event_get_timestamp (value) + ttl_ms * 1000 : G_MAXINT64;
 }
 
-/* The end of the wait is unknown while buses are loaded, so this looks again and again. */
+/* Removes a transient value whose publisher has not come back after a restart. This polls, because
+ * the end of the time to reconnect is not known while buses are still being loaded. */
 static void
 await_publisher (gpointer owner, HwInstant now)
 {

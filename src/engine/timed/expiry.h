@@ -13,12 +13,14 @@ G_BEGIN_DECLS
  */
 typedef struct _HwExpiries HwExpiries;
 
-/* @reconnect_until_us: a monotonic time, which may change and must outlive the result. */
+/* @reconnect_until_us: points to the monotonic time until which the publishers of transient values
+ * may reconnect after a restart. The time may change, and must outlive the result. */
 HwExpiries *hw_expiries_new (HwBus *bus, const gint64 *reconnect_until_us);
 void hw_expiries_free (HwExpiries *self);
 
-/* @event has become the value of its topic, or has removed it. @presence: (nullable): of its
- * publisher; a transient value without one is removed at @reconnect_until_us. */
+/* Call this when @event has become the value of its topic, or has removed it. @presence:
+ * (nullable): the presence of its publisher. A transient value without one is removed at
+ * `reconnect_until_us`. */
 void hw_expiries_update (HwExpiries *self, HwEvent *event, HwPresence *presence);
 /* Removes the transient values whose publishers may not publish them any more. */
 void hw_expiries_review (HwExpiries *self, const HwRights *rights);

@@ -5,16 +5,17 @@
 
 G_BEGIN_DECLS
 
-/* The programs of one user share their keys, so one can replace the event of another by accident.
- * This tells the journal. The engine embeds one for all buses, so that more buses do not mean more
- * lines. */
+/* Tells the journal when a scheduled event replaces one of another principal and topic. The
+ * programs of one user share their keys, so that can happen by accident. The number of lines per
+ * minute is limited, and the engine embeds one HwReplacements for all buses, so that more buses do
+ * not mean more lines. */
 typedef struct
 {
   gint64 end_us; /* of the present interval */
-  guint64 count; /* in that interval */
+  guint64 count; /* the replacements in that interval */
 } HwReplacements;
 
-/* @entry has taken the place of @old. Ignored if they have the same principal or topic. */
+/* Notes that @entry has replaced @old, unless they have the same principal or topic. */
 void hw_replacements_note (HwReplacements *self,
                            const char *bus,
                            const HwEvent *old,

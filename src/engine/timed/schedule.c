@@ -11,17 +11,18 @@
 
 #define EVENTS_MAX 100000
 
-/* Waiting events may take this fraction of the byte limit of the bus. */
+/* Waiting events may take the byte limit of the bus divided by this. */
 #define CAPACITY_DIVISOR 4
 
 /* Cancelling or saving all events examines this many for each commit. */
 #define SLICE_ITEMS 1024
 
-/* In seconds these times are from 2001 to 2286, and in milliseconds they are all in 1970. */
+/* A time in this range was probably given in the wrong unit. As seconds these numbers are the years
+ * 2001 to 2286, and as milliseconds they are all in 1970. */
 #define SECONDS_MIN G_GINT64_CONSTANT (1000000000)
 #define SECONDS_END G_GINT64_CONSTANT (10000000000)
 
-/* The number of events that a bus in memory had at a clean stop. */
+/* This record has the number of events that a bus in memory had at a clean stop. */
 #define STOP_RECORD " stop"
 
 /* --- Changes --------------------------------------------------------------------------------- */
@@ -68,7 +69,7 @@ on_committed (const GError *error, gpointer user_data)
   hw_schedule_unref (change->schedule);
 }
 
-/* @entry: (nullable): is added. @removed: of HwScheduleItem. */
+/* Adds @entry, (nullable), and removes the HwScheduleItem in @removed, in one commit. */
 static void
 commit (HwSchedule *self,
         HwScheduleEntry *entry,
@@ -94,7 +95,8 @@ commit (HwSchedule *self,
   hw_log_commit (self->timetable.log, on_committed, change);
 }
 
-/* A move to the disk copies the schedule at some point, and would miss later changes. */
+/* Checks that the schedule can be changed now. It cannot while the storage of the bus is being
+ * changed, because a move copies the schedule at some point, and would miss later changes. */
 static gboolean
 check_storage (HwSchedule *self, GError **error)
 {
@@ -113,7 +115,8 @@ check_storage (HwSchedule *self, GError **error)
   return FALSE;
 }
 
-/* A recurring event still waits for its next time while an occurrence is being published. */
+/* Whether @item has one of @flags. HW_ITEM_PUBLISHING is ignored for a recurring event, which still
+ * waits for its next time while an occurrence is being published. */
 static gboolean
 has_any_flag (const HwScheduleItem *item, guint flags)
 {
@@ -171,7 +174,8 @@ hw_schedule_check (const HwBatch *batch, HwInstant now, GError **error)
   return problem == NULL;
 }
 
-/* @old: (nullable): gives way to @entry. */
+/* Checks that the bus, the principal and the owner have room for @entry. @old: (nullable): the item
+ * that it replaces, whose room counts as free. */
 static gboolean
 check_capacity (HwSchedule *self,
                 const HwScheduleEntry *entry,
@@ -208,7 +212,7 @@ check_capacity (HwSchedule *self,
                             all->log->name, has_bytes ? " events" : " bytes", error);
 }
 
-/* Refuses what could never be published. */
+/* Refuses an event that is too large ever to be published. */
 static gboolean
 check_size (HwSchedule *self, const HwBatch *batch, GError **error)
 {
@@ -232,7 +236,8 @@ is_repetition (const HwEvent *old, const HwEvent *event)
 }
 
 /* Marks @batch as a repetition if its idempotency key stands for the same event, which is either
- * @old, (nullable), or already published. FALSE with KEY_REUSED if it stands for another. */
+ * @old, (nullable), or already published. FALSE with KEY_REUSED if the key stands for a different
+ * event. */
 static gboolean
 check_key (HwSchedule *self, HwBatch *batch, const HwScheduleItem *old, GError **error)
 {
@@ -263,12 +268,14 @@ keep_time (HwSchedule *self, HwScheduleEntry *entry, HwBatch *batch, const HwSch
     return;
   batch->schedule.at_ms = entry->at_ms =
     hw_schedule_get_rewound_ms (self, &old->entry, self->tasks->now);
-  /* A replacement could lose or repeat the occurrence, whose outcome is not known yet. */
+  /* While an occurrence is being published, keep the old item. Replacing it could lose or repeat
+   * that occurrence, whose outcome is not known yet. */
   batch->is_repetition = (old->flags & HW_ITEM_PUBLISHING) != 0;
 }
 
-/* Whether @old is being published, and its key will have expired when @batch is due. Its readers
- * can schedule the next run before its answer has come. */
+/* Whether @old is being published, and its key will have expired when @batch is due. @batch is then
+ * a new event, and not a repetition of @old. This happens when a reader of @old schedules the next
+ * run with the same key before the publish of @old has been answered. */
 static gboolean
 is_last_run (HwSchedule *self, const HwScheduleItem *old, const HwBatch *batch)
 {
@@ -290,7 +297,8 @@ check_zone (const HwScheduleEntry *entry, GError **error)
          hw_zone_refuse (entry->calendar->zone->name, error);
 }
 
-/* Takes over the members of @entry if it is added. */
+/* Checks and commits a new event, and answers @batch. Takes over the members of @entry if it is
+ * added. */
 static void
 add (HwSchedule *self, const HwCaller *caller, HwBatch *batch, HwScheduleEntry *entry)
 {
@@ -299,7 +307,7 @@ add (HwSchedule *self, const HwCaller *caller, HwBatch *batch, HwScheduleEntry *
   const HwScheduleItem *old;
 
   entry->number = self->timetable.last_number + 1;
-  /* An event that is being published was due before it could be replaced. */
+  /* An event that is already being published cannot be replaced any more. */
   found = find (self, batch->key, &entry->owner, FALSE,
                 HW_ITEM_REMOVING | (batch->schedule.replaces ? HW_ITEM_PUBLISHING : 0));
   if (found->len > 0 && is_last_run (self, found->pdata[0], batch))
@@ -315,14 +323,15 @@ add (HwSchedule *self, const HwCaller *caller, HwBatch *batch, HwScheduleEntry *
       (!batch->is_repetition &&
        (!check_size (self, batch, &error) || !check_capacity (self, entry, old, &error))))
     {
-      /* A row is not refused, but waits in its inbox. */
+      /* A row of a cluster's inbox is not reported as refused, because it stays in the inbox and
+       * waits. */
       if (batch->cluster.transaction == 0)
         hw_security_monitor_add_refusal (self->bus->security, caller, self->bus->log->name, error,
                                          self->tasks->now);
       hw_batch_finish (batch, error);
       return;
     }
-  /* A repetition waits too, because the commit of the first publish may yet fail. */
+  /* A repetition also waits for a commit, because that of the first publish may yet fail. */
   if (batch->is_repetition)
     g_ptr_array_set_size (found, 0);
   commit (self, batch->is_repetition ? NULL : entry, found, on_added, batch);
@@ -331,14 +340,14 @@ add (HwSchedule *self, const HwCaller *caller, HwBatch *batch, HwScheduleEntry *
 typedef struct _Cancellation Cancellation;
 typedef struct _Advance Advance;
 
-/* A publish that waits for its zone, or a later request that must not overtake one. The adapter
- * charges its caller for it until the answer. */
+/* A publish that waits for its time zone to be loaded, or a later request that must not overtake
+ * such a publish. The adapter charges the caller for the request until it is answered. */
 typedef struct
 {
   HwScheduleEntry entry;
   HwBatch *batch;             /* owned, nullable */
   HwCaller caller;            /* owns its pointers */
-  Cancellation *cancellation; /* owned, nullable: instead of the others */
+  Cancellation *cancellation; /* owned, nullable: set instead of the members above */
   Advance *advance;           /* likewise */
 } Parked;
 
@@ -351,7 +360,7 @@ awaits_zone (const HwScheduleEntry *entry)
   return entry->calendar != NULL && hw_zone_is_pending (entry->calendar->zone);
 }
 
-/* @error: (nullable): refuses the request. */
+/* Runs the first parked request, or refuses it with @error, (nullable). */
 static void
 unpark (HwSchedule *self, const GError *error)
 {
@@ -486,17 +495,18 @@ hw_schedule_list (HwSchedule *self,
 
 struct _Cancellation
 {
-  HwSchedule *schedule; /* borrowed: its lists or a commit keep it */
+  /* The schedule stays alive while this is in one of its lists or in a commit. */
+  HwSchedule *schedule; /* borrowed */
   char *key;            /* owned, nullable */
-  HwOwner owner;        /* without a name for all owners */
-  char *named;          /* owned, nullable: narrows that */
+  HwOwner owner;        /* has no name if the events of all owners are meant */
+  char *named;          /* owned, nullable: selects only the owners with this name */
   gboolean is_refused;
   gboolean has_position;
   HwSchedulePosition position;
-  guint64 last_number;      /* of the events that existed when it began */
-  char *snapshot;           /* owned, nullable: decides instead for those that were rows */
-  guint64 delivery;         /* with that: decides for those that the same machine has sent */
-  HwSchedulePosition after; /* the next slice */
+  guint64 last_number;      /* the number of the latest event when the request began */
+  char *snapshot;           /* owned, nullable: a PostgreSQL snapshot; see is_older() */
+  guint64 delivery;         /* the number of the request on its machine; see is_older() */
+  HwSchedulePosition after; /* the next slice begins after this position */
   guint64 n_rewound;        /* `n_moved` of HwRewind at the last slice */
   gboolean has_more;
   guint count;
@@ -542,10 +552,15 @@ on_cancelled (const GError *error, gpointer user_data)
                 self);
 }
 
+/* Whether @entry was scheduled before the cancellation @than, which must not remove later events.
+ * On one machine, the numbers of the events tell. In a cluster, requests can reach the leader in
+ * another order. So an event that came as a row of the inbox is compared with the request's
+ * snapshot of the database, and an event from the same machine with its delivery number. */
 static gboolean
 is_older (const HwScheduleEntry *entry, const Cancellation *than)
 {
-  /* Each machine counts its calls from a random number, so only its own are this close. */
+  /* Each machine numbers its calls from a random start, so only numbers of the same machine are
+   * this close to each other. */
   gboolean is_same_machine =
     MAX (entry->delivery, than->delivery) - MIN (entry->delivery, than->delivery) < G_MAXUINT32;
 
@@ -571,7 +586,7 @@ cancel_slice (gpointer owner, HwInstant now)
       end_cancellation (self, error);
       return;
     }
-  /* An event may have moved into the part that is done. */
+  /* A rewind may have moved an event into the part that is already done, so start again. */
   if (self->n_rewound != schedule->rewind.n_moved)
     self->after = (HwSchedulePosition){ 0 };
   self->n_rewound = schedule->rewind.n_moved;
@@ -592,7 +607,8 @@ cancel_slice (gpointer owner, HwInstant now)
   commit (schedule, NULL, found, on_cancelled, self);
 }
 
-/* A number alone is not enough, because that of a cancelled event can return after a start. */
+/* Whether @item is at @position, or has moved on from there because it recurs. The number alone is
+ * not enough, because that of a cancelled event can be given out again after a restart. */
 static gboolean
 has_been_at (const HwScheduleItem *item, HwSchedulePosition position)
 {
@@ -715,7 +731,8 @@ hw_schedule_find_due (const HwSchedule *self, const HwPrincipal *principal, HwIn
   return first->entry.event;
 }
 
-/* @standings: `names` → HwStanding, for those that have been restored. */
+/* Checks that the caller who has scheduled @entry may still publish it. @standings: a cache from
+ * `names` to HwStanding. */
 static gboolean
 check_permission (HwSchedule *self,
                   const HwScheduleEntry *entry,
@@ -786,7 +803,9 @@ hw_schedule_collect_callers (const HwSchedule *self, GHashTable *names)
 
 typedef struct
 {
-  HwScheduleItem *item; /* borrowed: a removal is committed later, and undone earlier */
+  /* The item stays valid, because a removal of it is either committed after this change or undone
+   * before it. */
+  HwScheduleItem *item; /* borrowed */
   gint64 old_ms;
 } Advanced;
 
@@ -795,7 +814,7 @@ struct _Advance
 {
   HwSchedule *schedule; /* owned */
   char *key;            /* owned */
-  HwOwner owner;        /* without a name for all owners */
+  HwOwner owner;        /* has no name if the events of all owners are meant */
   GArray *changed;      /* owned: Advanced */
   guint count;          /* includes the events that were due already */
   HwReplyFunc done;
@@ -875,7 +894,7 @@ begin_advance (Advance *self, const GError *refusal)
       hw_timetable_set_time (&schedule->timetable, item, now_ms);
       hw_timetable_put_record (&schedule->timetable, item);
     }
-  /* A repetition waits too, because the commit of the first request may yet fail. */
+  /* A repeated request also waits for a commit, because that of the first one may yet fail. */
   hw_log_commit (schedule->timetable.log, end_advance, self);
 }
 

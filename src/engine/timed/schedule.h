@@ -18,8 +18,9 @@ typedef struct _HwSchedule HwSchedule;
 /* A schedule calls these functions of the engine. */
 typedef struct
 {
-  /* Gives @caller the standing, (transfer full), of hw_caller_dup_names(). A token has the
-   * permissions that it has now. FALSE with NOT_AUTHORIZED if it has ended. */
+  /* Sets the standing of @caller, (transfer full), from @names, which hw_caller_dup_names() has
+   * returned. A token gets the permissions that it has now. FALSE with NOT_AUTHORIZED if the token
+   * is no longer valid. */
   gboolean (*restore_standing) (HwEngine *engine,
                                 const char *names,
                                 HwCaller *caller,
@@ -28,7 +29,7 @@ typedef struct
                          const HwCaller *caller,
                          HwBus *bus,
                          const HwBatch *batch);
-  /* FALSE if a rate limit does not allow @batch now. */
+  /* Charges @batch to the rate limits. FALSE if one of them does not allow it now. */
   gboolean (*charge) (
     HwEngine *engine, const HwCaller *caller, HwBus *bus, const HwBatch *batch, HwInstant now);
   gboolean (*has_pre) (HwEngine *engine, HwBus *bus);
@@ -42,7 +43,7 @@ HwSchedule *hw_schedule_new (const HwScheduleHost *host,
                              HwBus *bus,
                              HwZoneLoader load_zone,
                              HwReplacements *replacements);
-/* Due events that are on their way into the log keep it alive until they have their answer. */
+/* Due events that are on their way into the log keep the struct alive until they are answered. */
 void hw_schedule_free (HwSchedule *self);
 
 /* Takes @batch, (transfer full), which has passed hw_schedule_check(). Answers it when the event is
@@ -51,7 +52,8 @@ void hw_schedule_add (HwSchedule *self, const HwCaller *caller, HwBatch *batch, 
 /* FALSE with INVALID_OPTION if the members of @batch for scheduling do not go together. */
 gboolean hw_schedule_check (const HwBatch *batch, HwInstant now, GError **error);
 
-/* These three serve the operations of the same names. @owner: (nullable): only its events. */
+/* The next three functions serve the operations that list, cancel and advance scheduled events.
+ * @owner: (nullable): restricts them to the events of that owner. */
 
 /* Lists at most 1 MiB, but at least one event. @has_more: (out). Returns: (transfer full)
  * (element-type HwScheduled). */
@@ -61,7 +63,8 @@ GArray *hw_schedule_list (HwSchedule *self,
                           HwSchedulePosition after,
                           gboolean *has_more);
 /* Calls @done once the change is on the disk, maybe before this returns. @position: (nullable):
- * only this event. With a key, it is found even if it has recurred since it was there. */
+ * cancels only the event at this position. If the request also has a key, a recurring event is
+ * found even if it has moved on from that position. */
 void hw_schedule_cancel (HwSchedule *self,
                          const HwOwner *owner,
                          const HwRequest *request,
@@ -72,35 +75,37 @@ void hw_schedule_cancel (HwSchedule *self,
 void hw_schedule_advance (
   HwSchedule *self, const HwOwner *owner, const char *key, HwReplyFunc done, gpointer user_data);
 
-/* Each new event has a higher number. @self: (nullable). */
+/* Returns: the number of the latest event. Each new event has a higher one. @self: (nullable). */
 guint64 hw_schedule_get_last_number (const HwSchedule *self);
 /* @self: (nullable). */
 gboolean hw_schedule_has_calendars (const HwSchedule *self);
-/* For both, @self is (nullable). The second counts the events that still wait. */
+/* In both functions, @self is (nullable). The second counts only the events that still wait. */
 guint hw_schedule_count (const HwSchedule *self, gboolean is_refused);
 guint hw_schedule_count_of_token (const HwSchedule *self, const char *identity);
-/* Adds to the set @names those that have scheduled an event, waiting or refused. @self: (nullable).
- */
+/* Adds to the set @names the `names` of each caller that has a waiting or refused event. @self:
+ * (nullable). */
 void hw_schedule_collect_callers (const HwSchedule *self, GHashTable *names);
-/* Returns: (nullable): the first event of @principal, or with NULL of any, if its time has come.
- * @self: (nullable). */
+/* Returns: (nullable): the first event of @principal, if its time has come. A @principal of NULL
+ * stands for any. @self: (nullable). */
 const HwEvent *hw_schedule_find_due (const HwSchedule *self,
                                      const HwPrincipal *principal,
                                      HwInstant now);
-/* Whether all events may move into the cluster, which checks no permission when they are due. */
+/* Checks that all waiting events may move into the cluster. Their permissions are checked now,
+ * because a cluster bus does not check them when the events are due. */
 gboolean hw_schedule_check_move (HwSchedule *self, const HwRights *rights, GError **error);
 
 /* Reports delays and new refusals to the journal, and removes old refusals. Call this about once a
  * second. */
 void hw_schedule_tick (HwSchedule *self, HwInstant now);
 
-/* Takes a record whose name begins with a space. */
+/* Loads one stored record. The names of a schedule's records begin with a space. */
 void hw_schedule_load (HwSchedule *self, const char *name, const char *text);
-/* All records have been loaded. */
+/* Starts the schedule, once all its records have been loaded. */
 void hw_schedule_resume (HwSchedule *self);
-/* The bus was closed. Tells the journal how many events end with it. */
+/* Call this when the bus is closed. It tells the journal how many events end with the bus. */
 void hw_schedule_close (HwSchedule *self);
-/* headwayd stops. Lets the next start tell how many events a bus in memory has lost. */
+/* Call this when headwayd stops. On a bus in memory it stores the number of events, so that the
+ * next start can tell how many were lost. */
 void hw_schedule_stop (HwSchedule *self);
 /* Passes the next slice of the records to @put. After a change of the bus, it starts again.
  * Returns: TRUE if none is left. */

@@ -111,7 +111,7 @@ on_retained (HwEvent *event, HwPresence *presence, gpointer data)
 static gboolean
 on_load (const char *name, const char *text, gpointer entry)
 {
-  /* No group has such a name. */
+  /* The records of a schedule begin with a space, which the name of a group never does. */
   if (*name != ' ')
     return FALSE;
   hw_schedule_load (hw_timed_ensure_schedule (entry), name, text);

@@ -10,17 +10,18 @@ G_BEGIN_DECLS
 
 /* FALSE with INVALID_OPTION or NOT_SUPPORTED. Precondition: hw_batch_is_timed(). */
 gboolean hw_timed_check (const HwBus *bus, const HwBatch *batch, HwInstant now, GError **error);
-/* The `is_wanted` of a batch with `restores`, which is a duplicate if its topic has or is about to
- * get a value that is not transient. */
+/* The `is_wanted` callback of a batch that restores a transient value. The batch is skipped as a
+ * duplicate if its topic has a value that is not transient, or is about to get one. */
 gboolean hw_timed_is_restore_wanted (HwBatch *batch, HwLog *log);
 /* Whether the bus has scheduled events, even if only refused ones. */
 gboolean hw_timed_has_events (const HwBus *bus);
-/* The scheduled events of @bus that wait. In a cluster, only the leader has them. */
+/* Returns: the number of scheduled events that wait on @bus. In a cluster, only the leader has
+ * them. */
 guint hw_timed_count_waiting (const HwBus *bus);
-/* Returns: (nullable). In a cluster, only the leader has one. */
+/* Returns: (nullable): the schedule of @bus. In a cluster, only the leader has one. */
 const HwSchedule *hw_timed_get_schedule (const HwBus *bus);
-/* FALSE with NOT_SUPPORTED if the bus of @entry has something that the storage of @options lacks.
- */
+/* Fails if the bus of @entry has values or scheduled events that cannot move to the storage of
+ * @options. */
 gboolean hw_timed_check_move (const HwBusEntry *entry, const HwBusOptions *options, GError **error);
 
 HwSchedule *hw_timed_ensure_schedule (HwBusEntry *entry);

@@ -11,7 +11,8 @@
 
 /* --- Orders ---------------------------------------------------------------------------------- */
 
-/* Refused events are in the order in which they expire. */
+/* The position of a refused event has the time of its refusal, so that such events are sorted in
+ * the order in which they expire. */
 HwSchedulePosition
 hw_timetable_get_position (const HwScheduleItem *item)
 {
@@ -110,7 +111,8 @@ set_head (HwTimetable *self, HwTimetableQueue *queue, gboolean is_member)
     set_member (self->heads, head, is_member);
 }
 
-/* Enters @item into all that depends on its flags, or with a @sign of -1 takes it out. */
+/* Adds @item to the queue and the counters that depend on its flags, or with a @sign of -1 removes
+ * it from them. */
 static void
 count_state (HwTimetable *self, HwScheduleItem *item, int sign)
 {
@@ -132,7 +134,8 @@ count_state (HwTimetable *self, HwScheduleItem *item, int sign)
   hw_holdings_set (&self->by_bytes, &lane->bytes, lane->bytes.amount + bytes);
 }
 
-/* The same for all that depends on its entry. */
+/* Like count_state(), which it includes, for the indexes and the charge that depend on the
+ * entry. */
 static void
 count_entry (HwTimetable *self, HwScheduleItem *item, int sign)
 {
@@ -293,7 +296,8 @@ hw_timetable_set_time (HwTimetable *self, HwScheduleItem *item, gint64 at_ms)
 {
   count_entry (self, item, -1);
   item->entry.at_ms = at_ms;
-  /* From the queue of its topic, it could overtake an event that has yet to get there. */
+  /* Return the item to the shared queue. From the queue of its topic, it could overtake an earlier
+   * event of that topic that is still in the shared queue. */
   leave_queue (self, item->queue);
   item->queue = &item->lane->shared;
   count_entry (self, item, 1);

@@ -9,12 +9,13 @@ G_BEGIN_DECLS
 
 typedef struct _HwTimetableLane HwTimetableLane;
 
-/* Events that are published in order. Those of a lane share one queue, until a topic has to wait
- * and gets its own. The charge for the value that finds no room pays for that queue. */
+/* Events that are published in order. The events of a lane share one queue, until the retained
+ * value of a topic finds no room. That topic then gets a queue of its own, so that it does not hold
+ * up the others. The charge for the waiting value also covers the memory of that queue. */
 typedef struct
 {
   HwTimetableLane *lane; /* borrowed */
-  char *topic;    /* owned; NULL in the shared queue, which also leaves the last two unused */
+  char *topic; /* owned: NULL in the shared queue, which also does not use `n_items` and `link` */
   GTree *waiting; /* owned: HwScheduleItem (borrowed), by time */
   gboolean is_blocked;
   guint n_items;
@@ -26,17 +27,17 @@ struct _HwTimetableLane
 {
   HwPrincipal *principal; /* owned */
   guint n_items;
-  HwHolding counted; /* those that count for the limits, as in HwTimetable */
+  HwHolding counted; /* its share of `n_counted` of HwTimetable, as the next is of `bytes` */
   HwHolding bytes;
   HwTimetableQueue shared;
   GQueue held;   /* HwTimetableQueue (borrowed): the blocked topics, least recently tried first */
-  GList blocked; /* linked in the timetable while its `data` is set */
+  GList blocked; /* in `blocked` of HwTimetable while its `data` is set */
 };
 
 /* An item waits for its time if it has none of these flags and was not refused. */
 typedef enum
 {
-  HW_ITEM_ADDING = 1 << 0, /* until the commit */
+  HW_ITEM_ADDING = 1 << 0, /* until the commit that adds it has ended */
   HW_ITEM_REMOVING = 1 << 1,
   HW_ITEM_PUBLISHING = 1 << 2,
   HW_ITEM_STALLED = 1 << 3,   /* it is due, but its time zone is missing */
@@ -61,7 +62,7 @@ typedef struct
 {
   HwLog *log;         /* owned */
   GTree *items[2];    /* owned: HwScheduleItem (owned), by time; the second has the refused ones */
-  GTree *keyed;       /* owned: the same, by key and owner */
+  GTree *keyed;       /* owned: the items that have a key, by key and owner */
   GHashTable *lanes;  /* owned: HwPrincipal → HwTimetableLane (owned) */
   GTree *topics;      /* owned: HwTimetableQueue (owned by its items), by lane and topic */
   GTree *heads;       /* owned: the first waiting item of each queue that is not blocked */
@@ -70,7 +71,7 @@ typedef struct
   guint n_counted;    /* the items that are not being removed */
   guint64 bytes;      /* of their events */
   guint64 last_number;
-  HwHoldings by_count; /* the lanes */
+  HwHoldings by_count; /* this and the next rank the lanes, for error messages */
   HwHoldings by_bytes;
 } HwTimetable;
 

@@ -8,10 +8,12 @@
 
 #define RETRY_US ((gint64) 5 * G_USEC_PER_SEC)
 
-/* GLib lists the changes of daylight saving time for the next thousand years. */
+/* A zone is this large because GLib lists the changes of daylight saving time for the next thousand
+ * years. */
 static const HwCost rules_cost = { .memory = 48 * 1024 };
 
-/* Only zones that are being loaded are left. */
+/* Precondition: no event uses a zone any more. The zones that are left are still being loaded, and
+ * free themselves when that ends. */
 void
 hw_zones_clear (HwZones *self)
 {
