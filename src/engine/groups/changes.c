@@ -26,7 +26,7 @@ hw_groups_await_flush (HwGroups *self, gint64 delay_us)
 }
 
 gboolean
-hw_groups_has_committed (HwGroups *self, guint64 flush)
+hw_groups_poll_commit (HwGroups *self, guint64 flush)
 {
   if (flush <= self->flushes->n_committed)
     return TRUE;

@@ -57,7 +57,7 @@ void hw_groups_schedule_flush (HwGroups *self, gint64 delay_us);
 guint64 hw_groups_await_flush (HwGroups *self, gint64 delay_us);
 /* Whether the flush number @flush, or a later one, is committed. If not, this arranges for the
  * groups to be woken after a further commit. */
-gboolean hw_groups_has_committed (HwGroups *self, guint64 flush);
+gboolean hw_groups_poll_commit (HwGroups *self, guint64 flush);
 /* Whether the commit of the previous slice has ended, so that the next slice may run. This keeps
  * work on many jobs from getting ahead of the disk. */
 gboolean hw_groups_may_slice (const HwGroups *self);

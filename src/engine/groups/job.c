@@ -143,7 +143,7 @@ get_outage_ms (const HwGroups *groups)
  *   begins again, and the outage does not count toward the timeout.
  */
 static gboolean
-is_excused (HwJob *self, guint32 min_ms, HwInstant now)
+grant_more_time (HwJob *self, guint32 min_ms, HwInstant now)
 {
   HwGroups *groups = self->queue->group->groups;
   gint64 late_us = now.monotonic_us - self->task.timer.at_us;
@@ -172,7 +172,7 @@ on_lease_expired (gpointer owner, HwInstant now)
 {
   HwJob *self = owner;
 
-  if (is_excused (self, self->lease_ms / 4, now))
+  if (grant_more_time (self, self->lease_ms / 4, now))
     return;
   /* If the worker held several jobs, any of them may have stopped it, so this job is suspect. */
   self->is_suspect |= !self->is_isolated && self->worker != NULL && self->worker->has_held_several;
@@ -182,7 +182,7 @@ on_lease_expired (gpointer owner, HwInstant now)
 static void
 on_timeout (gpointer owner, HwInstant now)
 {
-  if (!is_excused (owner, 0, now))
+  if (!grant_more_time (owner, 0, now))
     fail (owner, "timeout", NULL);
 }
 

@@ -70,7 +70,7 @@ find_child (HwRanking *self, HwRankingNode *parent, gconstpointer key)
 /* Adds @change, which may be negative, to @node and its ancestors, and frees those that become
  * empty. */
 static void
-grow (HwRanking *self, HwRankingNode *node, gint64 change)
+change_size (HwRanking *self, HwRankingNode *node, gint64 change)
 {
   for (HwRankingNode *parent; (parent = node->parent) != NULL; node = parent)
     {
@@ -103,7 +103,7 @@ hw_ranking_add (HwRanking *self, HwRankingPath path, gpointer job, gsize size)
       g_hash_table_add (self->nodes, node);
     }
   g_tree_insert (node->members, job, job);
-  grow (self, node, (gint64) size);
+  change_size (self, node, (gint64) size);
   return node;
 }
 
@@ -111,7 +111,7 @@ void
 hw_ranking_remove (HwRanking *self, HwRankingNode *leaf, gpointer job, gsize size)
 {
   g_tree_remove (leaf->members, job);
-  grow (self, leaf, -(gint64) size);
+  change_size (self, leaf, -(gint64) size);
 }
 
 gboolean

@@ -249,7 +249,7 @@ hw_group_send_reports (HwGroup *self)
       hw_groups_schedule (groups, &groups->alarm, reports->paused_until_us);
       return;
     }
-  if (!hw_groups_has_committed (groups, ((HwReport *) hw_tree_peek (reports->waiting))->flush))
+  if (!hw_groups_poll_commit (groups, ((HwReport *) hw_tree_peek (reports->waiting))->flush))
     return;
   principal = hw_saved_caller_dup_principal (self->reporter, groups->log->system->table);
   batch = hw_batch_new (1, on_published, self);
@@ -257,7 +257,7 @@ hw_group_send_reports (HwGroup *self)
   for (GTreeNode *at = g_tree_node_first (self->reports->waiting);
        at != NULL && reports->n_publishing < reports->batch_max &&
        batch->weight < BATCH_BYTES_MAX &&
-       hw_groups_has_committed (groups, ((HwReport *) g_tree_node_value (at))->flush);
+       hw_groups_poll_commit (groups, ((HwReport *) g_tree_node_value (at))->flush);
        at = g_tree_node_next (at))
     add_event (self, batch, g_tree_node_value (at), principal);
   g_rc_box_acquire (groups);

@@ -146,7 +146,7 @@ get_capacity (const HwGroups *self)
  * of the largest holder among those whose path begins with the first @n_keys of @path. Returns:
  * whether it has reached @bytes. */
 static gboolean
-shrink (HwGroups *self, guint64 bytes, HwRankingPath path, guint n_keys)
+evict (HwGroups *self, guint64 bytes, HwRankingPath path, guint n_keys)
 {
   char *id;
 
@@ -168,7 +168,7 @@ fits (HwGroup *group, HwCost cost, HwPriority priority)
  * bytes of the owner's older results on this bus. Failing that, the result may still use the part
  * of the budget that optional state leaves free. */
 static gboolean
-afford (HwGroup *group, gsize size)
+make_room (HwGroup *group, gsize size)
 {
   HwGroups *groups = group->groups;
   HwCost cost = { hw_group_measure (group, HW_COST_TEXTS, 1, size).memory,
@@ -176,8 +176,8 @@ afford (HwGroup *group, gsize size)
 
   return fits (group, cost, HW_PRIORITY_OPTIONAL) ||
          (group->results->bytes > GROUP_BYTES_MIN &&
-          shrink (groups, groups->result_pool->bytes - size - OVERHEAD, get_path (group, NULL),
-                  1)) ||
+          evict (groups, groups->result_pool->bytes - size - OVERHEAD, get_path (group, NULL),
+                 1)) ||
          fits (group, cost, HW_PRIORITY_NORMAL);
 }
 
@@ -193,13 +193,13 @@ hw_group_add_result (HwGroup *self, const HwJobFacts *job, const char *text, con
   reason = reason != NULL ? reason : "";
   if (g_tree_lookup (self->results->by_id, &job->id) != NULL)
     hw_result_remove (g_tree_lookup (self->results->by_id, &job->id));
-  if (!afford (self, strlen (text) + strlen (reason)))
+  if (!make_room (self, strlen (text) + strlen (reason)))
     {
       hw_results_note_expiry (self->results, *text != '\0' ? job->id : 0);
       return;
     }
   hw_group_touch_record (self, add (self, time_us, job, text, reason));
-  shrink (groups, MAX (before, get_capacity (groups)), (HwRankingPath){ 0 }, 0);
+  evict (groups, MAX (before, get_capacity (groups)), (HwRankingPath){ 0 }, 0);
 }
 
 /* Brings the charge for the results of @group up to date. Returns: whether some of them have to go,
@@ -225,10 +225,10 @@ hw_groups_expire_results (HwGroups *self)
        n--)
     hw_result_remove (oldest);
   for (; n > 0 && pool->bytes > get_capacity (self); n--)
-    shrink (self, pool->bytes - 1, (HwRankingPath){ 0 }, 0);
+    evict (self, pool->bytes - 1, (HwRankingPath){ 0 }, 0);
   HW_FOR_EACH_GROUP (group, self)
     for (; n > 0 && is_in_the_way (group); n--)
-      shrink (self, pool->bytes - 1, get_path (group, NULL), 1);
+      evict (self, pool->bytes - 1, get_path (group, NULL), 1);
   pool->is_expiring = n == 0;
 }
 

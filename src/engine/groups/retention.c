@@ -38,7 +38,7 @@ hw_groups_shed (HwGroups *self)
 
 /* Loses jobs until the held events fit into @capacity, or @budget, (inout), is spent. */
 static void
-fit (HwGroups *self, guint64 capacity, int *budget)
+lose_excess_jobs (HwGroups *self, guint64 capacity, int *budget)
 {
   while (*budget > 0 && self->held->bytes > capacity && lose_one (self, (HwRankingPath){ 0 }, 0))
     (*budget)--;
@@ -109,7 +109,7 @@ examine_event (HwGroups *self, HwUnfinishedEvent event, int *budget)
   for (guint i = 0; i < self->list->len && !self->refuses; i++, (*budget)--)
     has_added |= examine_job (self->list->pdata[i], event, capacity);
   if (has_added)
-    fit (self, is_short ? capacity : get_capacity (self), budget);
+    lose_excess_jobs (self, is_short ? capacity : get_capacity (self), budget);
   (*budget)--;
 }
 
@@ -119,7 +119,7 @@ hw_groups_examine (HwGroups *self, guint64 first_id)
   int budget = 2 * HW_SLICE_JOBS;
 
   if (!self->refuses)
-    fit (self, get_capacity (self), &budget);
+    lose_excess_jobs (self, get_capacity (self), &budget);
   first_id = MIN (first_id, hw_groups_get_scan_start (self));
   while (budget > 0 && self->held->examined_id < first_id)
     {

@@ -345,7 +345,7 @@ add_job (HwJobTake *self)
       hw_group_count (group, HW_JOB_IN_FLIGHT) < HW_GROUP_LEASES_MAX &&
       leased_bytes < LEASED_BYTES_MAX)
     queue = choose (self, &job, &level);
-  if (queue == NULL || !hw_group_may_start (group, queue))
+  if (queue == NULL || !hw_group_poll_limits (group, queue))
     return FILL_DONE;
   if (hw_job_queue_supersede (queue, job))
     {
@@ -415,7 +415,7 @@ hw_group_dispatch (HwGroup *self)
     }
   for (GList *at = self->takes->filled.head; at != NULL; at = at->next)
     if (((HwJobTake *) at->data)->flush > 0 &&
-        hw_groups_has_committed (self->groups, ((HwJobTake *) at->data)->flush))
+        hw_groups_poll_commit (self->groups, ((HwJobTake *) at->data)->flush))
       answer (at->data);
   return n_skipped >= HW_SLICE_JOBS;
 }

@@ -51,7 +51,7 @@ find_limit (const HwGroup *self, const HwJobQueue *queue, gint64 now_us)
 }
 
 gboolean
-hw_group_may_start (HwGroup *self, const HwJobQueue *queue)
+hw_group_poll_limits (HwGroup *self, const HwJobQueue *queue)
 {
   gint64 now_us = self->groups->tasks->now.monotonic_us;
 

@@ -17,7 +17,7 @@ typedef struct _HwThrottle
 
 /* Whether the options let @queue start a job. If the rate does not, this also sets an alarm that
  * wakes the group when it does. */
-gboolean hw_group_may_start (HwGroup *self, const HwJobQueue *queue);
+gboolean hw_group_poll_limits (HwGroup *self, const HwJobQueue *queue);
 /* Whether the budget allows the items that starting a job adds. A refusal is noted for the journal
  * and in HwThrottle. */
 gboolean hw_group_afford_start (HwGroup *self, HwCostKind kind, guint64 n, guint64 bytes);
