@@ -18,7 +18,8 @@ from ._transport import Transport
 
 __all__ = ["Backend", "Transport"]
 
-# kombu accepts the path of a class as a URL scheme, but converts it to lower case.
+# kombu accepts the path of a class as a URL scheme, but converts it to lower case, so the class
+# also needs a lower-case name.
 transport = Transport
 
 TRANSPORT_ALIASES["headway"] = "headway.celery:Transport"

@@ -43,17 +43,21 @@ from ._waking import find_waker, request_wake
 
 FAILURE_TEXT_MAX = 16000  # characters of an error or a traceback on the topic failure.ID
 PARENTS_PERIOD = 0.5  # seconds between two checks of the earlier steps of the chains in a group
-# How many results with a then() callback are polled at once, and for how long each. They take
-# turns, because each poll needs a connection.
+# At most WAITING_MAX results with a then() callback are polled at once, because each poll needs a
+# connection. The results take turns of WAITING_SECONDS.
 WAITING_MAX, WAITING_SECONDS = 64, 1
-INTERIM_MAX = 1024  # unfinished tasks of which a backend remembers the states
+INTERIM_MAX = 1024  # the most unfinished tasks whose states a backend remembers
 
 
 class _Kind(enum.Enum):
-    """Of the state that is being stored, which Celery passes to set() only in serialized form."""
+    """The kind of the state that is being stored.
+
+    Celery passes the state to set() only in serialized form, so the kind gets there through the
+    context variable `_kind`.
+    """
 
     INTERIM = enum.auto()  # not final
-    PROVISIONAL = enum.auto()  # final, although its task may be running or waiting
+    PROVISIONAL = enum.auto()  # final in name, although its task may still be running or waiting
     OUTCOME = enum.auto()
 
 
@@ -61,7 +65,10 @@ _kind = contextvars.ContextVar[_Kind | None]("headway_kind", default=None)
 
 
 class _Storing:
-    """Sets the kind for a block. Every result passes through here, and contextlib is slower."""
+    """Sets `_kind` for a block.
+
+    This is a class because every result passes through here, and contextlib is slower.
+    """
 
     def __init__(self, kind: _Kind) -> None:
         self.kind = kind
@@ -148,7 +155,8 @@ class Backend(KeyValueStoreBackend):
         super().__init__(*arguments, **options)
         # By group id: the function that starts a chord whose header is a generator.
         self.unsized_chords: dict[str, Callable[[], None]] = {}
-        # By the key of a task and whether the states are its own, the least recently used first.
+        # The writers of states that are not final, the least recently used first. They are indexed
+        # by the key of the task that writes, and by whether it writes its own states.
         self.interim: dict[tuple[str, bool], InterimStates] = {}
         self.waiting_slots = threading.Semaphore(WAITING_MAX)
         self.app.GroupResult.supports_native_join = property(_can_join_natively)
@@ -188,9 +196,13 @@ class Backend(KeyValueStoreBackend):
         return [self.get(key) for key in keys]
 
     def on_task_call(self, producer: Any, task_id: str) -> Json:
-        """Notes where the states of the next attempt begin, if a task is sending itself again."""
+        """If a task is sending itself again, notes where the states of its next attempt will begin.
+
+        The id is stored in the RETRY state, for States.skip_late_retry().
+        """
         if (request := _find_own_request()) is not None and request.id == task_id:
-            with contextlib.suppress(Error):  # Celery would reject the task
+            # An exception here would make Celery reject the task.
+            with contextlib.suppress(Error):
                 setattr(request, SENT_AFTER, self.states.find_last_id())
         return {}
 
@@ -204,8 +216,8 @@ class Backend(KeyValueStoreBackend):
     def _find_interim(self, key: str) -> InterimStates:
         """Returns the writer for a state of `key` that is not final.
 
-        Celery lists the children of the running task even in the states that it stores for other
-        tasks, so all of those share one writer.
+        Celery lists the children of the running task even in the states that this task stores for
+        other tasks. All those states therefore share one writer, which stores the children once.
         """
         request = _find_own_request()
         author = self.get_key_for_task(request.id) if getattr(request, "children", None) else key
@@ -232,7 +244,8 @@ class Backend(KeyValueStoreBackend):
         meta.pop(SENT_AFTER, None)
         if INNER_PIECES in meta:
             meta.update(self.states.read_inner_pieces(meta.pop(INNER_PIECES)))
-        # Celery reads a state before it stores the next one, but needs only its status then.
+        # Celery reads the old state before it stores the next one, but then needs only its status,
+        # so the children are not fetched in that case.
         if (later := meta.pop(LATER_CHILDREN, None)) and _kind.get() is not _Kind.INTERIM:
             meta["children"] = self.states.join_children(meta["children"], later)
         return super().meta_from_decoded(meta)
@@ -261,8 +274,9 @@ class Backend(KeyValueStoreBackend):
                 if state not in states.EXCEPTION_STATES:
                     raise
                 stored = super().store_result(task_id, error, state)
-        # Celery names no chord for a task that no worker has run: one that is not registered, the
-        # callback of a failed inner chord, or one whose state a program stores.
+        # Celery does not name the chord of a task that no worker has run, so no part is published
+        # that would wake the chord. This applies to a task that is not registered, to the callback
+        # of a failed inner chord, and to a task whose state a program stores.
         if kind is _Kind.OUTCOME and getattr(request, "hostname", None) is None:
             request_wake(self.buses, task_id, find_waker(self.app))
         return stored
@@ -320,7 +334,10 @@ class Backend(KeyValueStoreBackend):
     def mark_as_revoked(
         self, task_id: str, reason: str = "", request: Any = None, *arguments: Any, **options: Any
     ) -> None:
-        """Also ends the members of a chord in the rest of the chain, which will never be sent."""
+        """Marks a task as revoked, and with it the chord members in the rest of its chain.
+
+        Those members will never be sent, so their chord would otherwise wait for them forever.
+        """
         with _logging_errors(task_id), _Storing(_Kind.OUTCOME):
             super().mark_as_revoked(task_id, reason, request, *arguments, **options)
             for step in find_members(getattr(request, "chain", None) or ()):
@@ -336,7 +353,7 @@ class Backend(KeyValueStoreBackend):
         """Records the members of a chord, and sends its unlock task.
 
         If the header is a generator, its ids must be read now, or its tasks would get different
-        ones. Celery 5.2 would then skip tasks, so with that version the work is left to
+        ids. With Celery 5.2, reading them now would skip tasks, so there the work is left to
         set_chord_size().
         """
         (group_id, results), buses = header_result_args, self.buses
@@ -392,7 +409,9 @@ class Backend(KeyValueStoreBackend):
                 self.store_result(request.id, result, state, request=request)
 
     def confirm_state(self, request: Any) -> None:
-        """Makes a provisional state the outcome of a member that has ended without another."""
+        """Makes a provisional state the outcome of a chord member that has stored no other state
+        before its end.
+        """
         if PROVISIONAL in (meta := self._find_raw_state(request.id)):
             self.on_chord_part_return(request, meta["status"], meta["result"])
 
@@ -442,8 +461,8 @@ class Backend(KeyValueStoreBackend):
     ) -> Any:
         """Waits for `result`, and returns its value or raises its exception.
 
-        After a failure, `on_interval` is called once more. It raises the exception of an earlier
-        step, which takes precedence over the ChordError of a callback.
+        After a failure, `on_interval` is called once more. That callback raises the exception of an
+        earlier step of the chain, which takes precedence over the ChordError of a chord's callback.
         """
         meta = self.wait_for(result.id, **options)
         _private.set_known_state(result, meta)

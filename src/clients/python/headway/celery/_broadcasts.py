@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The messages of a transient queue, which are events of the control bus."""
+"""Reads the messages of a transient queue, which are events of the control bus."""
 from __future__ import annotations
 
 import collections
@@ -17,7 +17,8 @@ from ._routing import Filter
 from ._window import Window
 
 BROADCASTS_MAX = 1000  # messages in the inbox for a consumer without a prefetch count
-CURSORS_MAX = 4096  # with rpc://, each thread of a web server has a queue
+# The most cursors that a process keeps. With rpc://, each thread of a web server has a queue.
+CURSORS_MAX = 4096
 
 
 def _to_id(position: str) -> int:

@@ -1,5 +1,9 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The buses of an application: where they are, and how they and their groups come to exist."""
+"""Sends the requests of a Celery application, and creates its buses and groups on demand.
+
+An application named NAME has five buses: NAME for tasks, NAME.control for broadcasts, NAME.results,
+NAME.chords and NAME.revoked.
+"""
 from __future__ import annotations
 
 import contextlib
@@ -37,7 +41,8 @@ from ._urls import explain_database, merge_options, split_url
 T = TypeVar("T")
 
 SYSTEM_SOCKET = "/run/headway/http.sock"
-MISSING = "closed", "session_not_found", "no_such_group"  # codes of errors
+# the error codes for a missing bus or group
+MISSING = "closed", "session_not_found", "no_such_group"
 TIMEOUT = 10  # seconds for one request
 RETRY_FOR = 30  # seconds for which a request is retried outside a worker, as in Client
 QUEUE_MIB, RESULTS_MIB, RESULTS_MIN_MIB, CHORDS_MIB = 512, 384, 128, 128
@@ -48,8 +53,9 @@ ATTEMPTS = 20
 GROUPS_MAX = 256
 PATTERNS_MAX, PATTERN_BYTES_MAX = 64, 4000  # in one URL
 
-# A publisher that sends many tasks at once looks for the group again after this many seconds, or
-# after this multiple of the time that the last look took, which is longer in a cluster.
+# A publisher that sends many tasks at once caches the description of their group. The cache is
+# valid for TRUST_FACTOR times as long as the lookup took, which is longer in a cluster, but at
+# least TRUST_MIN and at most TRUST_MAX seconds.
 TRUST_MIN, TRUST_MAX, TRUST_FACTOR = 0.02, 5, 20
 
 
@@ -78,7 +84,7 @@ class _Plan:
 
 @dataclasses.dataclass(frozen=True)
 class _Look:
-    """A cached description of a bus or group, which is None if that is missing or unusable."""
+    """The cached description of a bus or group. It is None for a missing or unusable one."""
 
     description: Json | None
     valid_until: float  # monotonic
@@ -94,8 +100,10 @@ def _plan_history(keep_seconds: int, *mebibytes: int) -> _Plan:
 
 @functools.lru_cache(maxsize=256)
 def _share_byte(_purpose: str, _address: str) -> mmap.mmap:
-    """All parts of an application count as one client, and so do the processes of a pool, which
-    Celery forks before it connects.
+    """Returns a byte of shared memory for `reached` or `chosen` of an Endpoint.
+
+    All parts of an application get the same byte, so that they count as one client. So do the
+    processes of a pool, which Celery forks before it connects.
     """
     return mmap.mmap(-1, 1)
 
@@ -140,7 +148,8 @@ class Buses:
                     f"{error}; headway:// is the headwayd of your user, "
                     "and headway://system the system instance, which runs",
                 )
-            # A number can be the prefix of a proxy or the name of a socket, so it is tried first.
+            # A final number as in Redis's "/0" may be a proxy's path prefix or the name of a
+            # socket. Such an address is therefore tried, and the hint is added only if it fails.
             is_unreachable = error.status is None and not self.endpoint.reached[0]
             if is_unreachable or (error.status == 404 and error.code not in MISSING):
                 error.args = (f"{error}{explain_database(self.endpoint.address)}",)
@@ -305,8 +314,9 @@ class Buses:
     def is_in_cluster(self, optional_bus: str, retry_for: float = 0) -> bool | None:
         """Returns whether an optional bus has to be a cluster bus, or None if that is unknown.
 
-        The chord bus follows the results bus, and the revocation bus follows the task bus. A caller
-        that only revokes may have no permission on the task bus, so the control bus is tried next.
+        The chord bus needs the same kind of storage as the results bus, and the revocation bus the
+        same as the task bus. A caller that only revokes may have no permission on the task bus, so
+        the control bus is tried next.
         """
         for bus in [self.results] if optional_bus == self.chords else [self.tasks, self.control]:
             try:
@@ -406,8 +416,8 @@ class Buses:
     def _create_group(self, queue: str) -> Json:
         """Creates the group of `queue`, and returns its description.
 
-        The group starts from now. Otherwise, after a group was deleted, its successor would repeat
-        all tasks that the bus still has.
+        The group starts with the next event. Otherwise a group that replaces a deleted one would
+        repeat all tasks that the bus still has.
         """
         group, pattern = to_group(queue), to_task_pattern(queue)
         try:

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The record of a chord on the bus for chords, which keeps events for as long as it has room.
+"""Writes and reads the record of a chord, which tells when its callback can start.
+
+A *member* is a task in the header of the chord, and a *part* is the event with a member's outcome.
+The record consists of these events on the chord bus, which keeps events for as long as it has room:
 
     chord.ID.header    the ids of its tasks, nested like the argument of the callback
     chord.ID.added     a further id, from add_to_chord()
@@ -7,8 +10,8 @@
     chord.ID.claim     an unlock message asks to start the callback; the first claim wins
     chord.ID.done      the callback has been started, or has been failed
 
-A worker of version 0.4 publishes no parts, and Celery itself skips them after some failures. So a
-stored result counts too, unless it is marked as provisional.
+A worker of version 0.4 publishes no parts, and Celery itself skips them after some failures. A
+result on the results bus therefore also ends a member, unless it is marked as provisional.
 """
 # mypy: disable-error-code="import"
 from __future__ import annotations
@@ -28,7 +31,7 @@ from ._values import read_pieces, to_compressed, to_data, to_payload, write_piec
 from ._waking import WAKE_TOPIC, find_waker, to_key
 
 INLINE_BYTES_MAX = 8 << 10  # a larger header is published in pieces
-ENVELOPE_BYTES = 200  # of an event, besides its topic and its data
+ENVELOPE_BYTES = 200  # the size of an event apart from its topic and its data
 
 Shape = list[Any]  # the members of a chord: task ids, and a nested Shape for each group
 
@@ -46,7 +49,11 @@ def flatten(shape: Shape) -> Iterator[Any]:
 
 
 def has_turned_over(bus: Json, event_id: int, share: float) -> bool:
-    """Whether `bus` has to drop events soon, and over `share` of its events follow `event_id`."""
+    """Returns whether the event `event_id` is at risk of being dropped from `bus`.
+
+    That is so if the bus is more than a quarter full, and more than `share` of its events are
+    newer.
+    """
     if bus.get("storeBytes", 0) <= bus.get("keepBytes", 0) // 4:
         return False
     return bool(bus["lastEventId"] - event_id > share * (bus["lastEventId"] - bus["firstEventId"]))
@@ -84,7 +91,8 @@ class Record:
 
     position: str
     header: Shape | None = None
-    began_ms: int = 0  # an earlier result belongs to another task with the same id
+    # When the chord began. An earlier result belongs to another task with the same id.
+    began_ms: int = 0
     added: dict[str, None] = dataclasses.field(default_factory=dict)
     parts: dict[str, Any] = dataclasses.field(default_factory=dict)  # the data by topic
     # The stored results of the tasks that have published no part, by task id.
@@ -146,7 +154,7 @@ class Chord:
             self.buses.publish(self.bus, WAKE_TOPIC, to_key(topic))
 
     def write_part(self, request: Any, state: str, result: Any) -> None:
-        """Publishes the outcome of one member, and wakes the chord if it waits for that one.
+        """Publishes the outcome of one member, and wakes the chord if it waits for this member.
 
         Raises ResultTooLarge if a result does not fit into an event. Celery then fails the task,
         and reports that failure as the outcome.
@@ -212,9 +220,10 @@ class Chord:
     def find_missing(self, record: Record) -> list[Any]:
         """Reads the rest of the chord, and returns the ids of the tasks that may not have ended.
 
-        Stored results are checked from the end, up to the first task without one, so only the last
-        id is known to be unfinished. A task can add to the chord until its result is stored, so the
-        record is read again before the chord counts as complete.
+        Stored results are checked backward from the last member, and only up to the first one
+        without a result, so only the last id is known to be unfinished. A task can add members to
+        the chord until its result is stored, so the record is read again before the chord counts as
+        complete.
         """
         while True:
             self.read(record)

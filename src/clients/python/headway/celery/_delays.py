@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Where a task waits for its `eta`: in the schedule of the bus, or as a job that workers postpone.
+"""Decides where a task waits for its `eta`: in the schedule of the bus, or as a postponed job.
 
-The schedule needs no worker, but keeps its events in memory. A postponed job takes a quarter of
-that memory, but shares the queue and the quota with the tasks that are due, so the publisher leaves
-room for due tasks.
+The schedule needs no worker, but keeps its events in memory. A job that workers postpone takes a
+quarter of that memory, but shares the queue and the quota with the tasks that are due, so the
+publisher has to leave room for those.
 """
 from __future__ import annotations
 
@@ -16,8 +16,8 @@ from ._buses import Buses
 
 HOLD_MAX_MS = 200  # a task that is due this soon waits in Celery's own timer
 SHORT_DELAY_MS = 300_000  # a task with at most this delay soon frees its place in the schedule
-# The schedule leaves room in the quota for this many jobs. The idempotency keys of recent
-# publishes take a sixth of that room.
+# A task with a long delay goes into the schedule only while the quota has room left for this many
+# jobs. The idempotency keys of recent publishes take a sixth of that room.
 SPARE_JOBS_MIN = 300_000
 
 
@@ -57,7 +57,7 @@ def _count_ms_until(due_ms: int) -> int:
 
 
 def find_postponement(data: Any) -> Json | None:
-    """Returns the nack for a task that is not due."""
+    """Returns the nack that postpones a task until its `eta`, or None if the task is due."""
     if (due_ms := find_due_ms(data)) is None or (
         delay_ms := _count_ms_until(due_ms)
     ) <= HOLD_MAX_MS:
@@ -73,9 +73,10 @@ def suits_schedule(group: Json, due_ms: int) -> bool:
 
 
 def needs_own_lane(group: Json, data: Json) -> bool:
-    """Returns whether a delayed task should pass the backlog of its tenant when it is due.
+    """Returns whether a delayed task needs a separate lane, so that it does not expire behind the
+    backlog of its tenant.
 
-    A second lane would defeat the options of a group that apply to each lane.
+    It gets none if the group has options that apply per lane, which a second lane would defeat.
     """
     has_lane_rules = any(map(group.get, ("ordered", "newestOnly", "maxRunningPerQueue")))
     return bool(find_header(data, "expires")) and not has_lane_rules

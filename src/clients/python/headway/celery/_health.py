@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""What a worker says about buses that are too small, or local to one machine of a cluster."""
+"""Warns about buses that are too small, or that are local to one machine of a cluster."""
 from __future__ import annotations
 
 import contextlib
@@ -78,7 +78,10 @@ def warn_of_local_bus(buses: Buses, name: str) -> None:
 
 
 def mention_local_buses(broker: Buses, backend: Buses | None) -> None:
-    """A backend on a headwayd outside the cluster serves all machines, and gets no warning."""
+    """Warns about each local bus of an application whose task bus is a cluster bus.
+
+    A backend on a headwayd outside the cluster serves all machines, so it gets no warning.
+    """
     if (broker.describe(broker.tasks) or {}).get("storage") != "cluster":
         return
     candidates = [(broker, broker.control), (broker, broker.revoked)]
@@ -92,7 +95,7 @@ def mention_local_buses(broker: Buses, backend: Buses | None) -> None:
 
 
 class LossWatch:
-    """Logs when a bus has dropped further events early."""
+    """Logs a warning when a full bus has dropped more events before their retention time."""
 
     def __init__(self, buses: Buses, name: str) -> None:
         self.buses, self.name = buses, name

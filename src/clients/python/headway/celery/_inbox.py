@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Passes messages from the threads that fetch them to Celery's own thread.
 
-Separate threads can extend leases and wait out an outage whatever Celery is doing. Celery thus sees
-no lost connection, after which it would repeat its running tasks.
+Those threads can extend leases and wait out an outage whatever Celery is doing. Celery therefore
+never sees a lost connection, after which it would repeat its running tasks.
 """
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ class Delivery:
     source: Source
     data: Any
     job: Job | None = None
-    position: str | None = None  # of a broadcast
+    position: str | None = None  # the position on the control bus, for a broadcast
     is_revoked: bool = False
 
     def is_lost(self) -> bool:
@@ -51,7 +51,8 @@ class Inbox:
         self.changed = threading.Condition()
         self.broadcasts: collections.deque[Delivery | Error] = collections.deque()
         self.tasks: collections.deque[Delivery | Error] = collections.deque()
-        # A socket pair that wakes Celery's event loop. The first is readable while `is_ringing`.
+        # A socket pair that wakes Celery's event loop. Its first socket is readable while
+        # `is_ringing` is true.
         self.bell: tuple[socket.socket, socket.socket] | None = None
         self.is_ringing = False
 

@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Keeps the states of an unfinished task from filling the results bus.
 
-Redis overwrites a state, whereas here each one takes new room, and Celery repeats the arguments and
-the children of a task in all of them. Large members that stay the same therefore go into pieces,
-to which later states refer. Children that come after those are added to a series, a few at a time,
-and only the last few are in the state itself.
+Redis overwrites a state, whereas here each state is a new event, and Celery repeats the arguments
+and the children of a task in every state. Large members that stay the same are therefore stored
+once in separate events, called pieces (see _values.py), to which later states refer. Children that
+a task gains afterwards are appended to a series of pieces, a few at a time, and only the last few
+are in the state itself.
 """
 from __future__ import annotations
 
@@ -24,22 +25,30 @@ from ._states import BOOKKEEPING, INNER_PIECES, LATER_CHILDREN, States
 from ._values import extend_series, to_data, write_pieces
 
 BULK_BYTES_MIN = 4 << 10  # a smaller member stays in its state
-LAST_CHILDREN_BYTES_MAX = 512  # in a state whose other children are stored apart
-CHECK_BYTES = 16 << 10  # of states, before the size of the bus is looked up
-WARNING_SHARE = 16  # a task gets a warning if its states take more than this part of the bus
+# The most bytes of children in a state whose other children are stored in pieces.
+LAST_CHILDREN_BYTES_MAX = 512
+# The size of the bus is first looked up when a task has written this many bytes of states.
+CHECK_BYTES = 16 << 10
+# A task gets a warning if its states take more than 1/WARNING_SHARE of the bus.
+WARNING_SHARE = 16
 
 
 @dataclasses.dataclass(frozen=True)
 class _Pieces:
+    """The pieces that hold the large members of a task's states."""
+
     reference: Json
-    names: frozenset[str]  # of the members that they hold
-    bus: Json  # its description just before they were written
+    names: frozenset[str]  # the members of the state that the pieces hold
+    bus: Json  # the description of the bus just before the pieces were written
     written_at: float
     n_children: int  # in the pieces and the series together
-    series: Json | None = None  # of later children
+    series: Json | None = None  # the reference to the series of later children
 
     def will_last(self, bus: Json) -> bool:
-        """Returns False well before `bus` drops the pieces, so that a new state stays whole."""
+        """Returns whether `bus` will keep the pieces long enough for a new state to refer to them.
+
+        This turns false well before the bus drops them.
+        """
         own_id, first_id = self.bus["lastEventId"] + 1, bus["firstEventId"]
         if bus["epoch"] != self.bus["epoch"] or not first_id or first_id > own_id:
             return False
@@ -50,19 +59,19 @@ class _Pieces:
 
 
 def _digest_children(children: list[Any]) -> bytes:
-    """Avoids the serializer, because pickle can encode equal lists in different ways."""
+    """Hashes the list without the serializer, because pickle can encode equal lists differently."""
     return hashlib.sha256(ascii(children).encode()).digest()
 
 
 class InterimStates:
-    """Writes the states that one task stores and that are not final."""
+    """Writes the states that are not final for one task."""
 
     def __init__(self, states: States, topic: str) -> None:
         self.states, self.backend, self.topic = states, states.backend, topic
-        self.digests: dict[str, bytes] = {}  # of the large members of the previous state
-        self.n_children = 0  # of the previous state
+        self.digests: dict[str, bytes] = {}  # the hashes of the large members of the previous state
+        self.n_children = 0  # the number of children in the previous state
         self.pieces: _Pieces | None = None
-        self.pieces_end = 0  # `n_bytes` when they had been written
+        self.pieces_end = 0  # `n_bytes` just after the pieces were written
         self.lock = threading.RLock()  # the threads of a task can share a backend
         self.n_bytes = 0
         self.checks_at: float = CHECK_BYTES
@@ -73,7 +82,7 @@ class InterimStates:
     def _find_repeated(self, meta: Json) -> dict[str, int]:
         """Returns the size of each large member that the previous state had too.
 
-        The children also count if more have been appended.
+        The list of children also counts as repeated if it has only grown at its end.
         """
         previous, self.digests, sizes = self.digests, {}, {}
         for name in filter(meta.get, BOOKKEEPING):
@@ -89,10 +98,11 @@ class InterimStates:
         return sizes
 
     def _is_worth_renewing(self, pieces: _Pieces, sizes: dict[str, int]) -> bool:
-        """Returns whether to write the pieces again, with what they lack.
+        """Returns whether to write the pieces again, including the members and children they lack.
 
-        That waits until the states since then have taken as much room, which keeps the total
-        linear. It also keeps the series short, which versions up to 0.6 do not read.
+        They are rewritten only when the states since the last time have taken as much room as the
+        new pieces will, which keeps the total size linear. Rewriting also keeps the series short,
+        which matters because versions up to 0.6 do not read it.
         """
         has_grown = pieces.series is not None or pieces.n_children < self.n_children
         is_partial = pieces.names != sizes.keys() or ("children" in sizes and has_grown)
@@ -119,8 +129,13 @@ class InterimStates:
         return _Pieces(reference, frozenset(sizes), bus, time.time(), self.n_children)
 
     def _write_without_bulk(self, topic: str, meta: Json) -> bool:
-        """Returns False if the state has to be written in the ordinary way."""
-        old, self.pieces = self.pieces, None  # an error can leave half a payload in the series
+        """Publishes a state whose large members are in pieces.
+
+        Returns False if the state has to be written in the ordinary way instead.
+        """
+        # The pieces are forgotten if an error follows, because it can leave half a payload in the
+        # series.
+        old, self.pieces = self.pieces, None
         pieces = self.pieces = self._choose_pieces(old, meta)
         if pieces is None:
             return False

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""A message of kombu as the data of an event.
+"""Converts between a message of kombu and the data of an event.
 
 The name of the task and its arguments come first, because lists of jobs show the beginning of the
 data:
@@ -9,8 +9,8 @@ data:
 
 Any other JSON is in "body" instead, and any other format in "base64".
 
-Workers send each other all revoked ids, which need not fit into an event. Such a broadcast is sent
-in parts:
+Workers send each other all revoked ids, which may be too many for one event. Such a broadcast is
+sent in parts:
 
     {"part": [KEY, NUMBER, COUNT], "base64": …}
 """
@@ -29,7 +29,7 @@ from .._types import Json
 
 DEPTH_MAX = 32  # deeper JSON is published as base64, to stay well within headwayd's limit
 PART_BYTES, PARTS_MAX = 512 << 10, 32
-ASSEMBLIES_MAX = 16  # messages of which a consumer has only some parts
+ASSEMBLIES_MAX = 16  # the most incomplete messages that a consumer keeps
 _TASK_BODY = "args", "kwargs", "embed"
 
 
@@ -41,7 +41,8 @@ _decoder = json.JSONDecoder(parse_constant=_refuse_constant)
 
 
 class _Data(Json):
-    # the members of _TASK_BODY as kombu has encoded them, so that encode() need not do it again
+    # The JSON text of the members in _TASK_BODY, as kombu has encoded them, so that encode() does
+    # not have to encode them again.
     arguments = ""
 
 
@@ -172,7 +173,8 @@ def encode(envelope: Json) -> bytes:
         envelope = {**envelope, "data": {**envelope["data"], **dict.fromkeys(_TASK_BODY, 0)}}
     text: str = kombu.utils.json.dumps(envelope, ensure_ascii=False, separators=(",", ":"))
     if arguments:
-        # Only the topic and the name of the task come before, and a quote in a string is escaped.
+        # The first match is the placeholder, because only the topic and the name of the task
+        # precede it, and any quote within a string is escaped.
         text = text.replace('"args":0,"kwargs":0,"embed":0', arguments, 1)
     return text.encode(errors="backslashreplace")
 

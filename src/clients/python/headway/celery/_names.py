@@ -10,7 +10,8 @@ import hashlib
 import re
 
 UNLOCK_TASK = "celery.chord_unlock"
-LANE_WORDS_MAX = 16  # the dots of a longer name are escaped
+# In a lane name with more words than this, the dots are escaped.
+LANE_WORDS_MAX = 16
 KEY_WORDS_MAX = 4  # how many words of a routing key go into the topic of a broadcast
 
 _UNSAFE = re.compile(r"[^\w@:=+,/-]")
@@ -29,9 +30,13 @@ def _hash(text: str) -> str:
 
 
 def to_segment(text: str, max_bytes: int = 96) -> str:
-    """Percent-encodes what a segment cannot have. The end of a long text is replaced by a hash."""
+    """Returns `text` as one topic segment, percent-encoding the characters that are not allowed.
+
+    The end of a text that is longer than `max_bytes` is replaced by a hash.
+    """
     escaped = _UNSAFE.sub(_escape, text) or "%"
-    escaped = "%68eadway" if escaped == "headway" else escaped  # a topic cannot begin with it
+    # A topic cannot begin with the segment "headway".
+    escaped = "%68eadway" if escaped == "headway" else escaped
     return (
         escaped
         if len(escaped.encode()) <= max_bytes
@@ -70,7 +75,10 @@ def to_held_topic(topic: str) -> str:
 
 
 def to_held_patterns(queue: str) -> list[str]:
-    """Within a pattern, "*" stands for only one segment."""
+    """Returns patterns for all held topics of `queue`.
+
+    Each number of segments needs its own pattern, because an inner "*" matches only one segment.
+    """
     counts = range(1, LANE_WORDS_MAX + 1)
     return [to_held_topic(to_segment(queue) + ".*" * count) for count in counts]
 
@@ -99,7 +107,8 @@ def to_broadcast_pattern(exchange: str, kind: str, binding: str) -> str:
     )
     if not wildcards:
         return to_broadcast_topic(exchange, binding)
-    # "#" can also stand for no word, whereas the last "*" of a pattern needs one.
+    # In AMQP, "#" also matches no word at all, whereas the final "*" of a pattern needs a segment.
+    # Before a final "#", the pattern therefore has one fixed word less.
     n_fixed = min(wildcards[0] - (set(words[wildcards[0] :]) == {"#"}), KEY_WORDS_MAX - 1)
     if n_fixed > 0:
         return f'{to_broadcast_topic(exchange, ".".join(words[:n_fixed]))}.*'

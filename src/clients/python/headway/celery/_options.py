@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The transport options, and the settings for Redis that have no effect here."""
+"""Reads the options for the order of tasks, and warns of Redis settings that have no effect."""
 from __future__ import annotations
 
 import bisect

@@ -23,14 +23,18 @@ from .._types import Error, log
 
 T = TypeVar("T")
 
-# seconds for which a stopping worker still waits, since a deploy may restart headwayd too
+# A stopping worker still waits this many seconds for headwayd, because a deployment may restart
+# both.
 STOP_GRACE = 20
 
 _is_reporting = contextvars.ContextVar("headway_is_reporting", default=False)
 
 
 class WorkerLife:
-    """Tells all processes of a worker when it was asked to stop. Celery tells only the main one."""
+    """Lets the processes of a worker repeat requests until the worker is asked to stop.
+
+    Celery tells only the main process about a stop, so its time is kept in shared memory.
+    """
 
     def __init__(self) -> None:
         # Shared memory with the monotonic time of the request to stop; None outside a worker.
@@ -64,6 +68,7 @@ class WorkerLife:
         return self.shared is not None and os.getpid() == self.main_pid and not celery.current_task
 
     def is_patient(self) -> bool:
+        """Returns whether the caller's requests should wait out an outage with outlast()."""
         return self.shared is not None and (_is_reporting.get() or bool(celery.current_task))
 
     def outlast(self, send: Callable[[], T]) -> T:

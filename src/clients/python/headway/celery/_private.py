@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Everything that this package uses of Celery and kombu beyond their documented interfaces.
+"""The one place that uses undocumented parts of Celery and kombu.
 
-Importing it checks that all of it is there, so that a new version fails at once and by name, and
-not in the middle of a task.
+Importing this module checks that they all exist. A version of Celery that lacks one thus fails at
+once, with the missing name, and not in the middle of a task.
 """
 # mypy: disable-error-code="import"
 from __future__ import annotations
@@ -17,7 +17,8 @@ import vine
 
 from .._types import Json
 
-# An override of a name that Celery has dropped would have no effect, and cause no error.
+# The methods and attributes that this package overrides. They are checked because overriding a name
+# that Celery has dropped would silently have no effect.
 BACKEND_OVERRIDES = (
     "add_pending_result",
     "add_to_chord",
@@ -59,7 +60,8 @@ NAMES = (
     "kombu.message:Message.decode",
     "kombu.transport.base:StdChannel.after_reply_message_received",
 )
-# A publisher does not import these modules.
+# These names are checked only when a worker starts, because a publisher does not import their
+# modules.
 WORKER_NAMES = (
     "celery.app.builtins:add_unlock_chord_task",
     "celery.concurrency:get_implementation",
@@ -154,7 +156,11 @@ def filter_requests(worker: Any, drop: Callable[[Any], bool]) -> None:
     n_releases = 0
 
     def release_slot() -> None:
-        """A release processes the next request, so a loop keeps many drops from recursing."""
+        """Releases one slot of the pool.
+
+        A release processes the next request, which may be dropped too. Nested calls are therefore
+        only counted, and the outermost one loops, so that many drops do not recurse deeply.
+        """
         nonlocal n_releases
         n_releases += 1
         if n_releases == 1:
@@ -170,7 +176,8 @@ def filter_requests(worker: Any, drop: Callable[[Any], bool]) -> None:
             process(request)
             return
         state.reserved_requests.discard(request)
-        if state.requests.get(request.id) is request:  # or else it has been delivered again
+        # A different request with this id is a new delivery of the task, and has to stay.
+        if state.requests.get(request.id) is request:
             del state.requests[request.id]
         if worker.semaphore is not None:
             release_slot()

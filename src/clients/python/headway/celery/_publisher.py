@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Publishes a message once, however often kombu repeats the call."""
+"""Publishes a message of kombu exactly once, however often kombu repeats the call.
+
+A task goes to the task bus, at once or with a delay, and a broadcast to the control bus.
+"""
 # mypy: disable-error-code="import"
 from __future__ import annotations
 
@@ -24,8 +27,8 @@ from ._outages import worker_life
 from ._revocations import SENT_AT
 
 RATE_WAIT = 10  # seconds for which a publish waits for a rate limit
-# seconds for which a task waits for room in a full queue; with no end, all workers could wait for
-# each other
+# The seconds for which a running task waits for room in a full queue. Without a limit, all workers
+# could end up waiting for each other.
 ROOM_WAIT = 30
 
 _fixed_keys: contextvars.ContextVar[Iterator[str] | None] = contextvars.ContextVar(
@@ -49,11 +52,12 @@ def publishing_once(key: str) -> Iterator[None]:
 
 @dataclasses.dataclass
 class Sleep:
-    """Asks that a retry waits in the schedule under `key`, for `seconds` or until it is woken."""
+    """Asks for a retry to wait in the schedule under `key`, for `seconds` or until it is woken."""
 
     key: str
     seconds: float
-    has_begun: bool = False  # if the schedule has no room, the retry keeps its own countdown
+    # This stays False if the schedule has no room. The retry then keeps its own countdown.
+    has_begun: bool = False
 
 
 _sleep = contextvars.ContextVar[Sleep | None]("headway_sleep", default=None)
@@ -186,7 +190,11 @@ class Publication:
         return True
 
     def _begin_sleep(self, buses: Buses, group: Json, envelope: Json, sleep: Sleep) -> bool:
-        """The `eta` is the present, or a worker would postpone the task after it was woken."""
+        """Puts a retry into the schedule under the key of `sleep`, and returns whether it could.
+
+        Its `eta` is set to the present, because a worker would otherwise postpone the task after it
+        was woken.
+        """
         delay_ms = round(sleep.seconds * 1000)
         if _delays.suits_schedule(group, int(self.began_at * 1000) + delay_ms):
             data = _delays.with_eta(envelope["data"], self.began_at)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Empties a queue, and says what it has deleted that would have survived on Redis."""
+"""Empties a queue, and warns of the deleted tasks that a purge on Redis would have left."""
 from __future__ import annotations
 
 from .. import _calls

@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Follows the bus for chords in each worker, and wakes the chords that no member can wake.
+"""A thread in each worker that follows the chord bus, and wakes chords whose members cannot.
 
-A member that wakes its chord gives its part the name of its Waker as the event type. The relay asks
-only for other types, so it reads no parts while all workers have this version and the same user or
-token. The parts of version 0.5 have the type "message".
+A member that wakes its chord itself publishes its part with the name of its Waker as the event
+type. The relay asks only for the other types, so it reads no parts as long as all workers have this
+version and the same user or token. The parts of version 0.5 have the type "message". See _waking.py
+for how a chord is woken.
 """
 from __future__ import annotations
 
@@ -29,9 +30,11 @@ class Relay:
     def __init__(self, buses: Buses, waker: Waker, retry_interval: float) -> None:
         self.buses, self.waker = buses, waker
         self.pause = min(max(retry_interval, PAUSE_MIN), PAUSE_MAX)
-        self.epoch: str | None = None  # of the bus, while it is being followed
+        self.epoch: str | None = None  # the epoch of the chord bus, while it is being followed
         self.position = "0"
-        self.sweeps: dict[str, int] = {}  # by the name of a Waker: the id of its last event
+        # For each Waker's name, the id of its last event on waker.NAME. That event announces a
+        # sweep, in which the Waker wakes all its messages.
+        self.sweeps: dict[str, int] = {}
         self.is_sweep_due = False
         self.reports_at = 0.0
 
@@ -49,7 +52,9 @@ class Relay:
             for event in page["events"]:
                 sweeps[event["topic"].removeprefix("waker.")] = event["id"]
         others, end = sweeps.keys() - {self.waker.name}, bus["lastEventId"] + 1
-        # A worker may have died right after a part, or have written parts before its name.
+        # At the start, and when a new Waker appears, recent parts of all types are read. A worker
+        # may have died between writing a part and waking its chord, or may have written parts
+        # before it announced its name.
         if self.epoch is None or others - self.sweeps.keys():
             self._wake(after=str(max(end - RECENT_EVENTS, 0)), before=end)
         if self.epoch is not None:
@@ -58,7 +63,7 @@ class Relay:
         self.epoch, self.position, self.sweeps = bus["epoch"], _calls.to_position(bus), sweeps
 
     def _look(self) -> bool:
-        """Wakes what has to be woken, and returns whether there is a bus to follow."""
+        """Wakes the chords that need it, and returns whether there is a chord bus to follow."""
         bus, name = self.buses.find(bus_path(self.buses.chords)), self.waker.name
         if self.waker.is_refused():
             bus = None
@@ -66,7 +71,9 @@ class Relay:
             self.epoch, self.position, self.sweeps, self.is_sweep_due = None, "0", {}, True
         if bus is not None:
             self._relay(bus)
-            # A chord is copied once it is in the older half, so it has to look in each quarter.
+            # The unlock task copies its chord once that is in the older half of the bus, but only
+            # while it is awake. All chords are therefore woken whenever a quarter of the bus has
+            # been replaced.
             if name not in self.sweeps or has_turned_over(bus, self.sweeps[name], 1 / 4):
                 self.is_sweep_due = True
                 self.buses.publish(self.buses.chords, f"waker.{name}", None)
@@ -86,7 +93,7 @@ class Relay:
         self.buses.call(fetch("GET", target, timeout=timeout, is_long_poll=True))
 
     def run(self) -> None:
-        """Never returns. Errors are not logged, because the unlock task meets them too."""
+        """Follows the bus forever. Errors are not logged, because the unlock task gets them too."""
         backoff = Backoff()
         while True:
             try:

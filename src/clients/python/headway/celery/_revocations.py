@@ -18,7 +18,8 @@ from ._health import warn_of_local_bus
 from ._names import to_segment
 
 SENT_AT = "headway_sent_at"  # a property of a delayed task, in seconds since 1970
-# seconds for which Celery's workers also apply a revocation to tasks that are sent after it
+# A revocation also applies to tasks that are sent up to this many seconds after it, as it does in
+# Celery's workers.
 MEMORY = 3 * 3600
 EVENTS_MAX = 1000  # in one publish
 REFUSAL_PAUSE = 60  # seconds
@@ -49,9 +50,10 @@ def _may_have_other_machines(buses: Buses) -> bool:
 
 
 def _find_bus(buses: Buses) -> bool:
-    """Creates or joins the bus if need be, and returns whether it can be used."""
+    """Creates or joins the revocation bus if need be, and returns whether it can be used."""
     bus = buses.find_optional(buses.revoked)
-    # The check for a warning must not keep a revocation from being stored.
+    # This check only leads to a warning, so its failure must not keep a revocation from being
+    # stored.
     with contextlib.suppress(Error):
         if bus is not None and bus["storage"] != "cluster" and _may_have_other_machines(buses):
             warn_of_local_bus(buses, buses.revoked)

@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Exchanges and bindings, which headwayd does not have.
+"""Emulates the exchanges and bindings of AMQP, which headwayd does not have.
 
-The publisher decides which lasting queues get a message, by the bindings that it knows. A transient
-queue, which is exclusive or deleted with its consumer, needs no such knowledge: it subscribes to
-the exchange on the control bus.
+A queue is *transient* if it is exclusive or is deleted with its consumer, and otherwise *lasting*.
+The publisher decides which lasting queues get a message, from the bindings that it knows. It does
+not need to know the transient queues, because each of them subscribes to its exchanges on the
+control bus.
 """
 from __future__ import annotations
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The tasks of a lasting queue, which are the jobs of a group."""
+"""Fetches the tasks of a lasting queue, which are the jobs of a group, for Celery's consumer."""
 from __future__ import annotations
 
 import contextlib
@@ -23,7 +23,8 @@ from ._window import Window
 
 LEASE = 20  # seconds
 SETTLE_FOR = 10  # seconds for which a closing channel tries to report outcomes
-# seconds for which a polled job waits for a slot in a worker that has just finished another
+# A job that a poll has fetched may wait for a free slot until this many seconds after the worker
+# last freed one.
 SLOT_WAIT = 0.1
 
 
@@ -37,8 +38,8 @@ class _Group(Group):
     ) -> Any:
         """Sends a request to the group, and creates the group again if it was deleted.
 
-        The deletion is raised as a temporary error. If Celery heard of it, it would connect again,
-        and return the tasks of its other queues.
+        The deletion is raised as a temporary error, which the Membership retries. If the error
+        reached Celery, it would reconnect and return the tasks of its other queues.
         """
         try:
             return super().post(connection, action, body, timeout)
@@ -53,10 +54,10 @@ class _Group(Group):
 
 
 class _Slots:
-    """The part of a Window that one queue has.
+    """The Slots of one queue, which are its part of the channel's Window.
 
-    A poll asks for one job and reserves no slot, or an idle queue would keep the others from
-    filling the window.
+    A poll asks for one job and reserves no slot, because an idle queue would otherwise keep the
+    other queues from filling the window.
     """
 
     polls_without_slot = True
@@ -218,9 +219,9 @@ class Jobs:
     def _may_keep_polled_job(self) -> bool:
         """Returns whether to keep a job that a poll has fetched without reserving a slot.
 
-        If the window has filled up during the poll, the job should go back, because another worker
-        may be idle. A group with a rate limit is the exception: each release would use up a start,
-        and the queue might never get a slot.
+        If the window has filled up during the poll, the job should be released, because another
+        worker may be idle. A group with a rate limit is the exception: each released job would use
+        up one of the starts that the limit allows, and the queue might never get a slot.
         """
         window = self.window
         with window.lock:

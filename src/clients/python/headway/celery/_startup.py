@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""What Headway adds to a worker of Celery, through its signals."""
+"""Connects to Celery's signals, to set up a worker and to start Headway's threads in it."""
 # mypy: disable-error-code="import"
 from __future__ import annotations
 
@@ -35,7 +35,10 @@ def _find_broker(app: Any) -> Buses | None:
 
 
 def _drop_if_lost(request: Any) -> bool:
-    """Stores no state and no revocation, because another delivery of the task has to run."""
+    """Drops a request whose job has lost its lease or was cancelled, and returns whether it has.
+
+    It stores no state and no revocation, because another delivery of the task must still run.
+    """
     message = request.message
     channel = getattr(message, "channel", None)
     if not isinstance(channel, Channel) or not channel.drop_if_lost(message.delivery_tag):
@@ -59,7 +62,8 @@ def _prepare(sender: Any, **_: Any) -> None:
     _private.allow_talk_between_workers(Transport.driver_type)
     worker_life.begin()
     _unlock.install(app, Backend)
-    # The pool has to inherit these, to learn when the main process has reached headwayd. Celery
+    # The backend's Buses are created before the pool forks, so that its processes share the memory
+    # that says whether headwayd has been reached. Errors are ignored here, because Celery itself
     # reports a backend that cannot be loaded.
     with contextlib.suppress(Exception):
         if isinstance(app.backend, Backend):
@@ -99,7 +103,8 @@ def _watch_buses(broker: Buses | None, backend: Backend | None) -> None:
     if broker is not None:
         with contextlib.suppress(Error):  # mention_queue() has met the same error
             _health.mention_local_buses(broker, None if backend is None else backend.buses)
-    # Most applications never revoke a task, and an idle worker should be quiet.
+    # The revocation bus is no longer checked once it is found missing, because most applications
+    # never revoke a task, and an idle worker should be quiet.
     while watches := [
         watch for watch in watches if watch.look() or watch.name == watch.buses.results
     ]:
@@ -129,7 +134,10 @@ def _hand_over_chords(sender: Any, **_: Any) -> None:
 
 
 def _mention_order(sender: Any, **_: Any) -> None:
-    """On Redis, a worker with a concurrency of 1 is the usual way to run tasks in order."""
+    """Tells a worker with a concurrency of 1 that its tasks take turns.
+
+    On Redis, such a worker is the usual way to run tasks in order.
+    """
     app, limit = sender.app, sender.controller.max_concurrency or sender.pool.limit
     if limit == 1 and _find_broker(app) and "fair_by" not in find_broker_options(app.conf):
         log.info(

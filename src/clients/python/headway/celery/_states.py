@@ -35,15 +35,17 @@ from ._values import (
 
 # The members that Celery itself adds to a state. They go into pieces if the state is too large.
 BOOKKEEPING = "children", "args", "kwargs"
-# These members are inside the serialized state, because version 0.4 can read a format other than
-# JSON only as a plain string.
+# The following members are added inside the serialized state instead of beside it in the event,
+# because version 0.4 can read a format other than JSON only as a plain string.
 PROVISIONAL = "headway_provisional"  # marks a final state that does not prove the end of its task
 INNER_PIECES = "headway_pieces"
-LATER_CHILDREN = "headway_children"  # those that a task has gained since its pieces were written
+LATER_CHILDREN = "headway_children"  # the children gained since the pieces were written
 SENT_AFTER = "headway_sent_after"  # in a RETRY: the last event id before the next attempt was sent
-PROVISIONAL_MAX = 256  # states that find_outcome() skips; each worker stores one for a revocation
-LATE_RETRIES_MAX = 8  # after one outcome
-SILENCE = 10  # seconds after which a wait asks whether its result may have been dropped
+# The most provisional states that find_outcome() skips. After a revocation, each worker stores one.
+PROVISIONAL_MAX = 256
+LATE_RETRIES_MAX = 8  # the most RETRY states that can follow an outcome and be skipped
+# After this many seconds, a Watch checks whether the bus may have dropped its results.
+SILENCE = 10
 
 PageReader = Callable[[Json], Json]
 
@@ -60,7 +62,7 @@ def refuse_result(buses: Buses, data: Any, error: Error) -> ResultTooLarge:
 
 
 class States:
-    """Reads and writes what `backend` has serialized."""
+    """Reads and writes the states that `backend` has serialized."""
 
     def __init__(self, backend: Any, buses: Buses) -> None:
         self.backend, self.buses, self.bus = backend, buses, buses.results
@@ -100,7 +102,11 @@ class States:
     def _read_back(
         self, topic: str, before: int | None, count: int, read: PageReader | None = None
     ) -> Iterator[Json]:
-        """Asks for one event at a time, because a page at its size limit lacks the newest ones."""
+        """Yields up to `count` events of `topic` before the id `before`, the newest first.
+
+        It asks for one event at a time, because a page that reaches its size limit lacks the newest
+        events.
+        """
         for _ in range(count):
             query = {"topic": topic, "before": before, "last": 1}
             page = read(query) if read else self.buses.read_page(self.bus, RETRY_FOR, **query)
@@ -116,9 +122,10 @@ class States:
     def skip_late_retry(self, event: Json, read: PageReader | None = None) -> Json:
         """Returns `event`, or the outcome of a later attempt if `event` is a RETRY that hides one.
 
-        Celery sends a retry before it stores that state, so the next attempt can end first. Celery
-        never means to replace a success, whereas a failure may be that of an earlier call with the
-        same id.
+        Celery sends a retry before it stores the state RETRY, so the next attempt can store its
+        outcome first. An earlier SUCCESS always wins, because Celery never means to replace one. An
+        earlier failure may belong to a previous call with the same id, so it wins only if it was
+        stored after the retry was sent.
         """
         if not event["topic"].startswith("task.") or not (retry := self._decode_if(event, [RETRY])):
             return event
@@ -170,9 +177,9 @@ class States:
         return meta
 
     def find_outcome(self, topic: str, since_ms: int) -> Json | None:
-        """Returns the state with which a task has ended since that time, or None.
+        """Returns the state with which a task has ended at or after `since_ms`, or None.
 
-        A provisional state ends no task, but may follow the state that has.
+        Provisional states are skipped. They do not end a task, but may follow the state that did.
         """
         for event in map(self.skip_late_retry, self._read_back(topic, None, PROVISIONAL_MAX)):
             if event["data"] is None or event["_meta"]["serverTimestamp"] < since_ms:
@@ -234,7 +241,7 @@ class States:
 class Watch:
     """Follows the states of some tasks, also through restarts of headwayd.
 
-    Remove a topic from `topics` when it is done.
+    The caller removes a topic from `topics` when it needs no more of its states.
     """
 
     def __init__(

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The transport of kombu.
+"""The transport for kombu, which makes Headway the broker of Celery.
 
-A lasting queue is a group of the task bus, and a transient one a subscription to the control bus.
+A lasting queue is a group of the task bus, and a transient queue is a subscription to the control
+bus. _routing.py defines these two kinds of queue.
 """
 # mypy: disable-error-code="import", allow-subclassing-any
 from __future__ import annotations
@@ -41,12 +42,14 @@ from ._sources import Jobs
 from ._urls import merge_options
 from ._window import Window
 
-REFUSAL_PAUSE = 0.2  # seconds; kombu pauses between attempts only if it cannot connect
+# The seconds to pause after a refusal. kombu itself pauses between attempts only if it cannot
+# connect.
+REFUSAL_PAUSE = 0.2
 ACK_WAIT_MIN, ACK_WAIT_MAX = 0.001, 0.1  # seconds, see Transport.drain_events()
 REQUEUED_MAX = 10000
 
 # The correlation ids of messages that this process has rejected with `requeue`. headwayd counts no
-# attempt for that, but a task may ask whether it is redelivered.
+# attempt for a released job, so this is the only way to mark such a task as redelivered.
 _requeued: collections.OrderedDict[str, None] = collections.OrderedDict()
 
 
@@ -105,7 +108,7 @@ class Channel(base.StdChannel):
         self.window = Window()
         self.consumers: dict[str, tuple[str, Source]] = {}  # the queue and the source of each tag
         self.unacknowledged: dict[str, tuple[Delivery, Message]] = {}
-        self.workers: list[Jobs] = []  # also those that have stopped, while they have jobs
+        self.workers: list[Jobs] = []  # includes stopped sources, as long as they have jobs
 
     # Declarations
 
@@ -124,7 +127,7 @@ class Channel(base.StdChannel):
         with _retryable(is_quota_final=worker_life.is_consumer()):
             if exclusive or auto_delete:
                 # Celery declares its reply queue, sends a command, and declares the queue again
-                # before it reads the replies.
+                # before it reads the replies. open_cursor() therefore keeps an existing position.
                 transport.cursors[queue] = open_cursor(transport.buses, queue)
                 group: Json | None = {"waiting": 0, "workers": 0}
             else:
@@ -229,8 +232,8 @@ class Channel(base.StdChannel):
                 '"inspect scheduled" does not list the delayed tasks, which wait in headwayd; '
                 f'use "{commands[0]}" and "{commands[1]}"'
             )
-        # kombu repeats a command without limit, and copies of its ids would push earlier
-        # revocations out of their bus.
+        # The revocation is stored only once. kombu repeats a command without limit, and copies of
+        # its ids would push earlier revocations out of their bus.
         if not publication.has_stored_revocation:
             publication.has_stored_revocation = _revocations.record(
                 buses, command.get("method"), command.get("arguments") or {}
@@ -374,7 +377,9 @@ class Channel(base.StdChannel):
             )
 
     def drop_if_lost(self, tag: str) -> bool:
-        """Gives up a message whose job is no longer ours, and returns whether it has."""
+        """Drops a message whose job was cancelled or has lost its lease, and returns whether it
+        has.
+        """
         delivery, _ = self.unacknowledged.get(tag, (None, None))
         if delivery is None or not delivery.is_lost():
             return False
@@ -438,7 +443,8 @@ class Transport(base.Transport):
                 "that of the backend begins with headway"
             )
         super().__init__(client)
-        # Otherwise kombu 5.2 would connect for ever, whatever the retry policy of the task says.
+        # Without this, kombu 5.2 would try to connect forever, whatever the task's retry policy
+        # says.
         client.transport_options.setdefault("max_retries", 0)
         self.ordering = Ordering(merge_options(client.hostname, client.transport_options))
         if len(client.alt) > 1:

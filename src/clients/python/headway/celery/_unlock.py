@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The task that starts the callback of a chord.
+"""The unlock task, which waits for the members of a chord and then starts its callback.
 
-It is Celery's own celery.chord_unlock with two more arguments, so that a worker of version 0.4 can
-run it too. `progress` lists a few members that have not ended. The task reads the whole chord only
-when those members have ended, which happens a few times at most.
+It is Celery's own celery.chord_unlock with two more arguments, `progress` and `idleness`, so that a
+worker of version 0.4 can run it too. `progress` lists a few members that have not ended. The task
+reads the whole chord only when those members have ended, which happens a few times at most.
 
-While members keep ending, the task polls. Otherwise its message sleeps for as long as the chord has
-been idle, so that the delay doubles, and the last missing member wakes it (_waking.py).
+While members keep ending, the task polls by retrying itself. Otherwise its message sleeps in the
+schedule for as long as the chord has been idle, so that the delay doubles each time. The last
+missing member wakes the message when it ends (see _waking.py).
 """
 # mypy: disable-error-code="import"
 from __future__ import annotations
@@ -38,11 +39,13 @@ WATCHED_MAX = 32
 # doubles up to the application's retry interval.
 FIRST_DELAY = 0.125
 WARN_AFTER = 24 * 3600  # seconds without progress
-COPIED_SHARE = 16  # a chord is copied only if it takes at most this part of the bus
+# A chord is copied only if it takes at most 1/COPIED_SHARE of the bus.
+COPIED_SHARE = 16
 
-# Celery's own task needs all ids in its message. The first message has them if version 0.4 could
-# have sent them, and later ones if they are few. Otherwise an older worker waits for the task in
-# NO_IDS, which does not exist, until a newer worker takes over.
+# Celery's own task, which an older worker runs, needs the ids of all members in its message. The
+# first message has up to FIRST_IDS_MAX of them, as many as version 0.4 could send, and later
+# messages up to LATER_IDS_MAX. A larger chord has NO_IDS instead. An older worker then waits for
+# that task, which does not exist, until a newer worker gets the message.
 FIRST_IDS_MAX, LATER_IDS_MAX = 20_000, 100
 NO_IDS = [[["headway-chord", None], None]]
 
@@ -54,13 +57,15 @@ TIME_LIMIT = 24 * 3600
 class Progress:
     """What one run of the unlock task passes to the next, as the argument `progress`."""
 
-    epoch: str  # of the bus for chords
-    last_id: int  # of that bus when the chord began
-    after: str  # where reading begins
+    epoch: str  # the epoch of the chord bus
+    last_id: int  # the last id of the chord bus when the chord began or was last copied
+    after: str  # the position from which the chord's record is read
     began_ms: int = 0
     watched: list[Any] = dataclasses.field(default_factory=list)
     is_large: bool = False  # too large to be copied
-    nonce: str = ""  # identifies the message in a claim, since a repeated run sends a second one
+    # Identifies this message in a claim. A run that is repeated sends a second successor, and only
+    # one of the two may start the callback.
+    nonce: str = ""
 
     def to_json(self) -> Json:
         return {**vars(self), "nonce": os.urandom(8).hex()}
@@ -68,14 +73,19 @@ class Progress:
 
 @dataclasses.dataclass
 class Idleness:
-    """The argument `idleness`. Version 0.5 passes it on, but refuses new members in `progress`."""
+    """The argument `idleness`, which tracks how long a chord has made no progress.
+
+    It is separate from `progress`, in which version 0.5 refuses new members. That version passes
+    this argument on unchanged.
+    """
 
     since: float = 0  # the time of the last progress, in seconds since 1970
     missing: list[Any] | None = None  # the number of missing members, and the last of them
-    n_unwatched: int = 0  # the missing members beyond `watched` of Progress
-    counted_at: float = 0  # when the whole chord was read for that number
+    n_unwatched: int = 0  # the number of missing members that are not in Progress.watched
+    counted_at: float = 0  # when the whole chord was last read to count them
     sample: list[Any] | None = None  # a few members without a part
-    announced: list[Any] | None = None  # the member on awaited.ID, and `last_id` of Progress then
+    # The member for which awaited.ID was last published, and Progress.last_id at that time.
+    announced: list[Any] | None = None
     has_warned: bool = False
 
     @classmethod
@@ -226,7 +236,9 @@ class _Run:
         return not self.progress.is_large and has_turned_over(bus, self.progress.last_id, 1 / 2)
 
     def _needs_count(self) -> bool:
-        """Whether members that are not watched may have made progress unnoticed for too long."""
+        """Returns whether the whole chord has to be read, because members that are not watched may
+        have ended unnoticed for too long.
+        """
         idleness = self.idleness
         if idleness.missing is None:
             return True
@@ -368,7 +380,10 @@ class _Run:
             )
 
     def _has_silent_members(self) -> bool:
-        """Whether a member has ended without a part, as on version 0.4, so that others may too."""
+        """Returns whether a member has ended without publishing a part, as on version 0.4.
+
+        Other members may then do the same and wake nobody, so the chord has to keep polling.
+        """
         chord, progress, idleness = self.chord, self.progress, self.idleness
         idleness.sample = chord.drop_written(idleness.sample or [], progress.after)
         return any(chord.find_result(task_id, progress.began_ms) for task_id in idleness.sample)
@@ -397,7 +412,8 @@ class _Run:
         chord, progress, idleness = self.chord, self.progress, self.idleness
         self._note_progress()
         waker, sleep, member = find_waker(self.task.app), None, progress.watched[-1]
-        # No error may keep the successor from being sent, since that alone can end the chord.
+        # An error here must not keep the next unlock message from being sent, because only that
+        # message can end the chord.
         with contextlib.suppress(Exception):
             sleep = None if waker is None else self._plan_sleep(waker)
         if waker is None or sleep is None:
@@ -481,7 +497,7 @@ def install(app: Any, backend_class: type) -> None:
     stock_retry = task.retry
 
     def retry(**options: Any) -> Any:
-        """Celery would send each further message with the default serializer."""
+        """Keeps the callback's serializer, which Celery would replace with the default one."""
         if isinstance(app.backend, backend_class):
             request = task.request
             options["serializer"] = _choose_serializer(app, request.args[1], request.kwargs)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The transport options that a URL can carry, for applications that expose only their URLs."""
+"""Reads the transport options in a URL, for applications that let users set only their URLs."""
 from __future__ import annotations
 
 import os
@@ -36,7 +36,7 @@ def split_url(url: str | None) -> tuple[str, Json]:
 
 
 def merge_options(url: str | None, options: Mapping[str, Any]) -> Json:
-    """The URL takes precedence, as it often comes from the environment."""
+    """Adds the options in `url`, which win because the URL often comes from the environment."""
     return {**options, **split_url(url)[1]}
 
 

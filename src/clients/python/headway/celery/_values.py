@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""What Celery's result serializer has produced, as the data of events.
+"""Converts the output of Celery's result serializer to and from the data of events.
 
-JSON stays an object, and any other format becomes a base64 string. What is too large for that is
-{"zlib": BASE64}. Celery's own lists of tasks can have any size, so they go into further events on
-the topic piece.KEY. Such a topic holds either one payload, or a series of them that can grow.
+JSON stays an object, and any other format becomes a base64 string. A payload that is too large for
+that becomes {"zlib": BASE64}. Celery's own lists of tasks can have any size, so they are split into
+*pieces*, which are further events on the topic piece.KEY. Such a topic holds either one payload, or
+a *series* of payloads that can grow.
 """
 from __future__ import annotations
 
@@ -90,7 +91,7 @@ def extend_series(
 
 
 def read_series(buses: Buses, bus: str, series: Json) -> list[bytes] | None:
-    """Returns the payloads up to that reference, or None if the bus has dropped a piece."""
+    """Returns the payloads that `series` refers to, or None if the bus has dropped a piece."""
     pieces = dict(_read_data(buses, bus, series["topic"]))
     payloads: list[list[str]] = []
     for number in range(series["count"]):

@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Wakes the unlock messages that sleep in the schedule of the task bus.
 
-Such a message has a key that is made from the topic of the part for which it waits. A member writes
-its part and then advances that key, whereas the unlock task schedules the message and then looks
-for the part. In any order, one of them therefore finds what the other has written.
+Such a message has a key that is derived from the topic of the part for which it waits. To wake the
+message is to advance that key, which makes the scheduled event due now. A member first writes its
+part and then advances the key, whereas the unlock task first schedules the message and then checks
+for the part. However they interleave, one of them therefore finds what the other has written.
 
-_relay.py steps in for members that cannot do so. It uses these topics of the bus for chords:
+_relay.py wakes the chords of members that cannot do so themselves. It uses these topics of the
+chord bus:
 
     awaited.ID   the key of the message that waits for this task
     wake         a key that the workers are to advance
@@ -43,14 +45,14 @@ def to_awaited_topic(task_id: object) -> str:
 
 
 def request_wake(buses: Buses, task_id: object, waker: Waker | None) -> None:
-    """Lets the workers wake the chord that waits for a task, if there is one."""
+    """Asks the workers to wake the chord that waits for the task `task_id`, if there is one."""
     if time.monotonic() < _unreadable_until.get(buses, 0):
         return
     try:
         page = buses.read_page(buses.chords, RETRY_FOR, topic=to_awaited_topic(task_id), last=1)
         if page and page["events"]:
             buses.publish(buses.chords, WAKE_TOPIC, key := page["events"][0]["data"])
-            # The relays take some time to notice a new bus.
+            # The relays take some time to notice a new bus, so this worker wakes the chord too.
             if waker is not None and str(key).startswith(KEY_PREFIX):
                 waker.wake(key)
     except Error as error:
@@ -60,10 +62,10 @@ def request_wake(buses: Buses, task_id: object, waker: Waker | None) -> None:
 
 
 class Waker:
-    """Advances keys for a worker whose broker is Headway.
+    """Wakes unlock messages for a worker whose broker is Headway.
 
-    Without the permission `manage`, it reaches only the messages of its own user or token. Wakers
-    with the same `name` reach those of each other.
+    Without the permission `manage`, it can wake only the messages of its own user or token. `name`
+    is derived from that identity, so Wakers with the same name can wake each other's messages.
     """
 
     def __init__(self, broker: Buses) -> None:
@@ -77,7 +79,11 @@ class Waker:
         return time.monotonic() < self.refused_until
 
     def wake(self, key: str) -> bool:
-        """Returns False if headwayd refuses, as it does if it or its leader is older than 0.6."""
+        """Makes the message with `key` due now.
+
+        Returns False if headwayd refuses, as it does if it or its cluster's leader is older than
+        0.6.
+        """
         if self.is_refused():
             return False
         target = f"{bus_path(self.broker.tasks)}/scheduled/advance"
@@ -95,7 +101,11 @@ class Waker:
         return self.wake(KEY_PREFIX)
 
     def wake_all(self) -> None:
-        """Lists the keys first, since a message that was woken soon returns to the schedule."""
+        """Wakes all sleeping unlock messages.
+
+        All keys are listed first, because a message that was woken soon returns to the schedule,
+        where the listing would find it again.
+        """
         target, after, keys = f"{bus_path(self.broker.tasks)}/scheduled", None, list[str]()
         end_ms = (time.time() + 2 * SLEEP_MAX) * 1000  # allows for clocks that differ
         while (page := self.broker.find(with_query(target, {"after": after}))) is not None:
@@ -108,7 +118,11 @@ class Waker:
                 self.wake(key)
 
     def hand_over(self) -> None:
-        """Turns the sleeping messages into jobs, which outlive the token of this worker."""
+        """Wakes all sleeping messages when a worker that has a token exits.
+
+        They become jobs, which outlive the token. A scheduled event is refused if its token is no
+        longer valid when it is due.
+        """
 
         def wake_all() -> None:
             with contextlib.suppress(Error):  # the messages then sleep on, as after a crash
@@ -120,7 +134,10 @@ class Waker:
             thread.join(HAND_OVER_MAX)
 
     def report_refused(self) -> None:
-        """Does not publish them again, since that would let a revoked token start tasks."""
+        """Warns of unlock messages that headwayd has refused when they were due.
+
+        They are not published again, because that would let a revoked token start tasks.
+        """
         broker = self.broker
         query = {"state": "refused", "after": self.reported}
         page = broker.find(with_query(f"{bus_path(broker.tasks)}/scheduled", query))
@@ -139,6 +156,9 @@ class Waker:
 
 
 def find_waker(app: Any) -> Waker | None:
-    """Returns None outside a worker, with another broker, and for some time after a refusal."""
+    """Returns the Waker of this worker.
+
+    Returns None outside a worker, with another broker, and for some time after a refusal.
+    """
     waker: Waker | None = getattr(app, "headway_waker", None)
     return None if waker is None or waker.is_refused() else waker

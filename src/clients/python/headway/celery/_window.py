@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""How the queues of a channel share its prefetch count."""
+"""Shares the prefetch count of a channel among its queues."""
 from __future__ import annotations
 
 import math
@@ -36,7 +36,8 @@ class Window:
         # How many slots each source holds, including those reserved for a pending take.
         self.held: dict[object, int] = {}
         self.n_held = 0
-        self.rivals: dict[Rival, None] = {}  # the one that has asked longest ago is the first
+        # An ordered set. The queue whose last take was longest ago comes first.
+        self.rivals: dict[Rival, None] = {}
         self.freed_at = -math.inf
 
     def count_room(self) -> float:
