@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Converts the arguments of calls.
+"""Checks the arguments of the clients' methods, and converts them for the HTTP API.
 
-One of a plausible wrong type is understood or refused, but never misread.
+An argument of a wrong but plausible type is either understood or refused, but never misread.
 """
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ Moment = Union[datetime.datetime, datetime.date, datetime.timedelta, float, str,
 Names = Union[str, Iterable[str], None]
 Ids = Union[int, Iterable[int], None]
 
-# Keywords that people try, with what they need instead.
+# Option names that users are likely to guess, each with the option that the error recommends.
 _GUESSES = {
     "timeout": "timeout_ms, which limits each attempt of the group and also takes a timedelta",
     "retry": "attempts or retry_ms",
@@ -28,6 +28,7 @@ _GUESSES = {
     "lease_ms": "lease of work(), in seconds",
     "keep": "keep_seconds or keep_bytes",
 }
+# Keywords with which users try to delay a publish, each with the matching keyword of schedule().
 _TIMING = {
     "delay": "delay",
     "delay_ms": "delay",
@@ -49,7 +50,7 @@ def refuse_timing(keywords: Iterable[str]) -> None:
 
 
 def check_flag(name: str, value: Any) -> bool:
-    """A string such as "false" from the environment would count as true."""
+    """Converts `value` to bool, but refuses a string such as "false", which would count as true."""
     if isinstance(value, str) and value.strip().lower() in (
         "0",
         "false",
@@ -64,7 +65,7 @@ def check_flag(name: str, value: Any) -> bool:
 
 
 def to_priority(priority: Any) -> int:
-    """Digits in a string, as from a form or the environment, are understood."""
+    """Returns a valid priority. It may be given as a string, as from a form or the environment."""
     number = (
         int(priority)
         if isinstance(priority, str) and re.fullmatch(r"\s*[+-]?[0-9]\s*", priority)
@@ -78,7 +79,7 @@ def to_priority(priority: Any) -> int:
 
 
 def to_zone_name(zone: str | datetime.tzinfo | None) -> str | None:
-    """The zones of zoneinfo and of pytz know their names."""
+    """Returns the IANA name of `zone`. zoneinfo keeps that name in `key`, and pytz in `zone`."""
     if zone is None or isinstance(zone, str):
         return zone
     name = (
@@ -94,7 +95,7 @@ def to_zone_name(zone: str | datetime.tzinfo | None) -> str | None:
 
 
 def is_name(value: Any) -> bool:
-    """Whether it stands for one piece of text, as a number or a UUID does."""
+    """Returns whether `value` can stand for a single string, as a number or a UUID can."""
     return isinstance(value, (str, bytes)) or not (
         value is None or isinstance(value, (bool, Iterable))
     )
@@ -113,9 +114,10 @@ def to_list(names: Names) -> list[str] | None:
 
 
 def to_ids(ids: Ids) -> list[int] | None:
-    """Digits in a string, as from a URL or a command line, are one id.
+    """Converts one id or several to a list of integers.
 
-    So is a Decimal, as from a database.
+    A string of digits, as from a URL or a command line, counts as one id. So does a Decimal, as
+    from a database.
     """
     if ids is None:
         return None
@@ -140,12 +142,13 @@ def to_ids(ids: Ids) -> list[int] | None:
 
 
 def to_timestamp(name: str, moment: Any) -> float:
-    """A date is its midnight in local time, and a number is in seconds since 1970."""
+    """Returns `moment` in seconds since 1970. A date stands for its midnight in local time."""
     if hasattr(moment, "timestamp"):
         return float(moment.timestamp())
     if isinstance(moment, datetime.date):
         return datetime.datetime.combine(moment, datetime.time()).timestamp()
-    # Another small number is meant as a duration, and a larger one as milliseconds.
+    # Other numbers are refused, because a smaller one is probably meant as a duration, and a larger
+    # one as milliseconds.
     if isinstance(moment, (int, float)) and (moment == 0 or 1e9 <= moment < 1e11):
         return moment
     raise TypeError(f"{name} is {moment!r}; expected a datetime, or seconds since 1970")
@@ -170,7 +173,7 @@ def selection(
     fair: bool = False,
     **counts: Any,
 ) -> Json:
-    """The parameters that select events."""
+    """Returns the query parameters that select events for subscribe(), history() and values()."""
     if not all(isinstance(topic, str) for topic in topics):
         raise TypeError("a topic pattern must be a string; pass several as separate arguments")
     names = to_list(types)
@@ -190,7 +193,7 @@ def selection(
 def to_options(keywords: Mapping[str, Any]) -> Json:
     """Converts the options of a bus or a group.
 
-    The result can be used repeatedly, which an iterator among them could not.
+    Iterators among the values become lists, so that the result can be used in several requests.
     """
     options = {}
     for name, value in keywords.items():

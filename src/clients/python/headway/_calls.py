@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The methods that both clients have, as calls without I/O. Their docstrings are those of the
-methods.
+"""The methods that Client and AsyncClient share, written once and without I/O.
+
+Each function returns a Call: a generator that yields requests, or the seconds to pause, and is sent
+the answers. `_client.py` turns the functions into methods, which get their docstrings.
 """
 from __future__ import annotations
 
@@ -86,7 +88,7 @@ def to_envelope(
     ):
         if value is not None:
             event[name] = value
-    # An older headwayd does not know the member.
+    # The default priority is left out, because an older headwayd does not know this member.
     if number := to_priority(priority):
         event["priority"] = number
     return event
@@ -179,7 +181,10 @@ def publish_many(
 
 
 def _create_durable(bus: str) -> Call[None]:
-    """A bus that has just been closed keeps its name for a moment."""
+    """Creates a durable bus, and leaves it to the caller's publish to report a failure.
+
+    A bus that has just been closed keeps its name for a moment, so the status 410 is retried.
+    """
     for _ in range(CLOSING_ATTEMPTS):
         try:
             yield from put_bus(bus, {"storage": "persistent"}, patience=0)
@@ -191,8 +196,10 @@ def _create_durable(bus: str) -> Call[None]:
 
 
 def _ensure_durable(bus: str) -> Call[None]:
-    """A refusal is left to the publish, which needs less permission, and whose answer tells if the
-    bus is in memory.
+    """Creates the bus as a durable one if it is missing.
+
+    A refusal is ignored, because the publish that follows needs fewer permissions and may still
+    succeed. The answer to that publish says whether the bus is in memory.
     """
     try:
         yield from fetch("GET", bus_path(bus))
@@ -204,7 +211,11 @@ def _ensure_durable(bus: str) -> Call[None]:
 
 
 def _has_kept_its_time(timing: Json, due_ms: int) -> bool:
-    """A time that has passed is still in effect if its occurrences fall on the same times."""
+    """Returns whether an existing recurring event has kept its time instead of the requested `at`.
+
+    `due_ms` is the due time that headwayd has answered. An `at` in the past counts as honored if
+    `due_ms` is a whole number of periods after it.
+    """
     at_ms, now_ms = timing.get("at"), time.time() * 1000
     if at_ms is None or not timing.get("everyMs") or due_ms == at_ms or due_ms <= now_ms:
         return False
@@ -357,7 +368,7 @@ def history(
 
 
 def to_position(bus: Json) -> str:
-    """Returns the position after the last event."""
+    """Returns the position after the last event, given the description of a bus."""
     return f'{bus["lastEventId"]}@{bus["epoch"][:8]}'
 
 
@@ -385,7 +396,11 @@ def create_ticket(
 
 
 def put_bus(bus: str, options: Json, method: str = "PUT", **keywords: Any) -> Call[Any]:
-    """Also serves a headwayd before 0.4, which does not know the storage `persistent`."""
+    """Sends the options of a bus.
+
+    headwayd before 0.4 does not know the storage `persistent`, so the request is repeated with
+    `durable` if that storage is refused.
+    """
     try:
         return (yield from fetch(method, bus_path(bus), options, **keywords))
     except Error as error:
@@ -539,8 +554,8 @@ def _await_jobs(
             if cause is None:
                 log.warning("%s; trying again", error)
             cause = error
-        # An early answer is that of the fallback, which needs a pause, and then a last look when
-        # the time is up.
+        # An early answer comes from the fallback request, which does not wait for the jobs. Pause,
+        # so that this loop does not spin, and ask once more even if the time is up after the pause.
         is_early = time.monotonic() - began < wait * 0.9
         if cause is not None or is_early:
             yield min(backoff.next(cause), max(deadline - time.monotonic(), 0))
@@ -628,9 +643,10 @@ def request(
 
 
 def join_group(bus: str, group: str, options: Json, is_bus_awaited: bool) -> Call[None]:
-    """Prepares a worker: creates the queue and the group if it may.
+    """Prepares a worker by creating its queue and its group, as far as it is permitted to.
 
-    Fails with 404 or 410 while it has to wait for them.
+    Fails with 404 or 410 while the worker has to wait for another program to create them.
+    `is_bus_awaited` says that the bus did not exist at an earlier attempt.
     """
     description = None
     try:
@@ -653,7 +669,9 @@ def join_group(bus: str, group: str, options: Json, is_bus_awaited: bool) -> Cal
     except Error as error:
         if error.code != "not_authorized":
             raise
-        # Either the group is missing, or it has just appeared, or the refusal stands.
+        # A worker that may not create the group can still join it. If the group is missing, the GET
+        # fails with 404, and the worker waits. Otherwise the group may have just appeared, so the
+        # second PUT shows whether the refusal stands.
         yield from fetch("GET", bus_path(bus, group))
         yield from create_group(bus, group, **options)
     if (

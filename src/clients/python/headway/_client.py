@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The two clients.
+"""Client and AsyncClient, the entry points of the package.
 
-Each carries out the calls of `_calls`, and chooses how to publish, subscribe and run handlers.
+Both turn the calls of `_calls.py` into methods. Each adds its own way to publish in batches, to
+subscribe and to run handlers: with threads or with tasks.
 """
 from __future__ import annotations
 
@@ -46,12 +47,15 @@ def _to_seconds(timeout: Duration | None) -> float:
 
 
 def _plan(bus: str, topics: tuple[str, ...], **selectors: Any) -> Callable[[], Subscription]:
-    """As in any generator, the arguments take effect when the loop starts."""
+    """Returns a function that creates the Subscription.
+
+    As with any generator, the arguments are then checked and take effect only when the loop starts.
+    """
     return lambda: Subscription(bus, selection(topics, **selectors))
 
 
 class _Settings:
-    """What both clients know before they connect."""
+    """The constructor arguments that both clients share, checked and converted."""
 
     def __init__(
         self,
@@ -146,7 +150,7 @@ class Client:
         self.close()
 
     def close(self) -> None:
-        """Closes the idle connections. Subscriptions and workers have their own."""
+        """Closes the idle connections. Those of subscriptions and workers stay open."""
         self._pool.close()
 
     publish = _blocking(_calls.publish)
@@ -218,7 +222,7 @@ class Client:
     ) -> None:
         """Calls `handler` for each job of the group, in `concurrency` threads.
 
-        It returns the result, or raises to fail the attempt.
+        The handler returns the result of the job, or raises an exception to fail the attempt.
 
         The worker finishes its jobs and returns after SIGTERM or Ctrl-C, and the program's own
         handler of the signal runs too.
@@ -267,7 +271,7 @@ class AsyncClient:
     async def close(self) -> None:
         """Waits for the workers that a signal is stopping, and closes the idle connections.
 
-        Subscriptions and workers have their own.
+        Subscriptions and workers have connections of their own, which stay open.
         """
         for runner in list(self._runners):
             await runner.await_stop()

@@ -22,7 +22,10 @@ UNIX_SCHEME = "http+unix:"
 
 
 def default_address() -> str:
-    """Without XDG_RUNTIME_DIR, headwayd falls back to the cache directory, as GLib does."""
+    """Returns HEADWAY_ADDRESS, or else the address of the user's own socket.
+
+    Without XDG_RUNTIME_DIR, headwayd puts that socket in the cache directory, as GLib does.
+    """
     folder = (
         os.environ.get("XDG_RUNTIME_DIR")
         or os.environ.get("XDG_CACHE_HOME")
@@ -34,7 +37,10 @@ def default_address() -> str:
 
 
 def _list_sockets() -> list[str]:
-    """Where to look if the environment does not tell, as under cron. Otherwise empty."""
+    """Returns the socket paths to try if the environment does not locate headwayd, as under cron.
+
+    The list is empty if the environment does locate it.
+    """
     is_told = os.environ.get("HEADWAY_ADDRESS") or os.environ.get("XDG_RUNTIME_DIR")
     if is_told or os.name != "posix":
         return []
@@ -43,7 +49,7 @@ def _list_sockets() -> list[str]:
 
 
 def _is_listening(path: str) -> bool:
-    """Never blocks. EAGAIN means that the backlog of the listener is full."""
+    """Tries to connect without blocking. EAGAIN means a listener whose backlog is full."""
     try:
         with socket.socket(socket.AF_UNIX) as probe:
             probe.setblocking(False)
@@ -53,8 +59,11 @@ def _is_listening(path: str) -> bool:
 
 
 def _is_exempt(host: str, no_proxy: str) -> bool:
-    """urllib compares only text, so it misses an IPv6 address without brackets, another spelling of
-    it, and a network. Unlike curl, it also minds a final dot, and takes no space for a comma.
+    """Returns whether `host` is reached without a proxy, because it is local or in `no_proxy`.
+
+    The check of urllib is not enough. It compares only text, so it misses an IPv6 address without
+    brackets, another spelling of an address, and a network. Unlike curl, it also treats a final dot
+    as significant, and does not accept spaces between the entries.
     """
     entries = no_proxy.lower().replace(",", " ").split()
     try:
@@ -82,9 +91,10 @@ def _find_proxy(scheme: str, host: str, authority: str) -> str | None:
 
 
 def parse_token(token: str | bytes | None) -> str:
-    """A token that was read from a file may have a byte order mark and a newline.
+    """Returns the token, by default that in HEADWAY_TOKEN, or "" if there is none.
 
-    No error shows the token.
+    It strips the byte order mark and the newline that a token from a file may have. The token is a
+    secret, so the error messages do not show it.
     """
     if token is None:
         token = os.environ.get("HEADWAY_TOKEN", "")
@@ -105,9 +115,8 @@ def _load_trust(ca_file: str | os.PathLike[str] | None) -> ssl.SSLContext:
         trust = ssl.create_default_context(cafile=ca_file)
     except OSError as error:
         raise ValueError(f"cannot use the CA file {ca_file}: {error}") from error
-    # With this flag, Python 3.13 refuses an authority without a key usage, such as one from
-    # `openssl req -x509`.
-    # curl, Node.js and libheadway accept it.
+    # With this flag, Python 3.13 refuses a CA certificate without a key usage, such as one from
+    # `openssl req -x509`. curl, Node.js and libheadway accept such a certificate.
     trust.verify_flags &= ~ssl.VERIFY_X509_STRICT
     return trust
 
@@ -123,7 +132,8 @@ def _is_from_headwayd(answer: Answer) -> bool:
 class Endpoint:
     """Where headwayd is and how to authenticate to it.
 
-    Only `reached` and the choice of a socket change, and only once, so threads can share it.
+    Threads can share an Endpoint, because only `reached` and the choice of a socket ever change,
+    and each only once.
     """
 
     def __init__(
@@ -169,13 +179,15 @@ class Endpoint:
         # One byte, which is 1 once headwayd has answered. It can be memory that processes share.
         self.reached: bytearray | mmap.mmap = bytearray(1)
         self.sockets = _list_sockets() if address is None else []
-        # Likewise: the position in `sockets` of the first to be connected, counted from 1.
+        # One byte, which can be shared too: the position in `sockets` of the first socket that has
+        # accepted a connection, counted from 1. It is 0 until then.
         self.chosen: bytearray | mmap.mmap = bytearray(1)
 
     def locate(self) -> None:
         """Updates `address` and `socket_path` before a connection is made.
 
-        A choice is final, because the other socket would lead to other buses.
+        The first socket that accepts a connection is kept for good, because the other socket would
+        lead to another headwayd with other buses.
         """
         for position, path in enumerate(self.sockets, 1):
             if not self.chosen[0] and _is_listening(path):
@@ -190,6 +202,7 @@ class Endpoint:
         if 200 <= answer.status < 300:
             return answer
         if answer.status == 404 and self.reached[0] and not _is_from_headwayd(answer):
+            # headwayd has answered here before, so this 404 is a temporary failure of a proxy.
             # Traefik, for example, has no route while a container is replaced.
             error = to_error(Answer(503, answer.headers, b""))
             error.args = (f"a proxy has answered with 404 in place of headwayd at {self.address}",)
@@ -202,12 +215,13 @@ class Endpoint:
         raise error
 
     def explain(self, cause: BaseException | str, was_sent: bool) -> Error:
-        """Converts the failure of a connection."""
+        """Returns the Error for a failed connection. `was_sent` marks it as in doubt."""
         text = str(cause) or (
             "timed out" if "Timeout" in type(cause).__name__ else type(cause).__name__
         )
         if "CERTIFICATE_VERIFY_FAILED" in text:
-            # OpenSSL checks the name and the dates only of a certificate whose authority it trusts.
+            # OpenSSL checks the name and the dates of a certificate only if it trusts the
+            # authority, so the hint would not help with those errors.
             if not re.search("mismatch|has expired|not yet valid", text):
                 text += "; for a private authority, pass ca_file or set SSL_CERT_FILE"
             return Error(f"cannot trust {self.address}: {text}", "untrusted")

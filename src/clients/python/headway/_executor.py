@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Tracks the calls that an event loop runs in threads, such as those of asyncio.to_thread().
 
-These go on after their task was cancelled. asyncio offers no access to its default executor, and a
-new one would displace the program's own, so run_in_executor() is wrapped while a worker runs.
+Such a call keeps running after its task was cancelled, and the worker has to know when it hangs.
+asyncio offers no access to its default executor, and installing a new executor would displace the
+program's own. The loop's run_in_executor() is therefore wrapped while a worker runs.
 """
 from __future__ import annotations
 
@@ -20,19 +21,22 @@ from ._types import warn_once
 
 PROBE_PATIENCE = 3  # seconds in which a free thread would have run an empty call
 
-# Identifies an attempt in the tasks and threads that its async handler starts. These may live long,
-# so it is not the Job.
+# Identifies an attempt in the tasks and threads that its async handler starts. The value is a plain
+# object instead of the Job, because those tasks and threads may live long and would keep it alive.
 attempt_token: contextvars.ContextVar[object] = contextvars.ContextVar("headway_attempt")
 
 
 def _find_attempt(function: object) -> object:
-    """A call belongs to an attempt if it runs in its context, as that of to_thread() does."""
+    """Returns the token of the attempt that a call belongs to, or None.
+
+    asyncio.to_thread() passes a partial of Context.run(), whose context holds the token.
+    """
     context = getattr(getattr(function, "func", None), "__self__", None)
     return context.get(attempt_token) if isinstance(context, contextvars.Context) else None
 
 
 class _Call:
-    """A function on its way to a thread of the executor."""
+    """Wraps a function for the executor, and registers it with the tracker while it runs."""
 
     def __init__(self, tracker: Tracker, function: Callable[..., Any]) -> None:
         self.tracker, self.function = tracker, function
@@ -47,7 +51,7 @@ class _Call:
             del self.tracker.running[threading.get_ident()]
 
     def __reduce__(self) -> tuple[Any, ...]:
-        """An InterpreterPoolExecutor pickles its calls, and cannot share the tracker."""
+        """Pickles only the function, as an InterpreterPoolExecutor cannot share the tracker."""
         return functools.partial, (self.function,)
 
 
@@ -58,20 +62,22 @@ class Tracker:
         self.loop = loop
         self.run_in_executor = loop.run_in_executor
         self.running: dict[int, object] = {}  # the attempt of each call, or None, by thread id
-        self.abandoned: set[object] = set()  # attempts
+        self.abandoned: set[object] = set()  # the tokens of the attempts that were abandoned
         self.last_return = object()  # is replaced whenever a call ends
         self.n_workers = 0
 
     def __call__(self, executor: Any, func: Any, *arguments: Any) -> asyncio.Future[Any]:
         has_threads = isinstance(executor, concurrent.futures.ThreadPoolExecutor)
         is_tracked = executor is None or (has_threads and _find_attempt(func) is not None)
-        # The loop must still be able to refuse what is no ordinary function.
+        # Anything but an ordinary function stays unwrapped, so that the loop can still refuse it.
         if is_tracked and callable(func) and not inspect.iscoroutinefunction(func):
             func = _Call(self, func)
         return self.run_in_executor(executor, func, *arguments)
 
     async def verify(self) -> None:
-        """Python does not promise that to_thread() uses run_in_executor()."""
+        """Warns if to_thread() bypasses the tracker. Python does not promise that it calls
+        run_in_executor().
+        """
         attempt_token.set(self)
         with contextlib.suppress(Exception):
             if await asyncio.to_thread(lambda: self.running.get(threading.get_ident())) is self:
@@ -84,6 +90,7 @@ class Tracker:
 
 @contextlib.contextmanager
 def tracking(loop: asyncio.AbstractEventLoop) -> Iterator[Tracker]:
+    """Installs a Tracker on `loop` for the block, or shares the one that is installed already."""
     current: Any = loop.run_in_executor
     tracker = current if isinstance(current, Tracker) else Tracker(loop)
     with contextlib.suppress(AttributeError):  # verify() reports it
@@ -111,7 +118,9 @@ class Leftovers:
         self.attempt = attempt_token.get()
         self.last_return = tracker.last_return
         self.probe: asyncio.Future[int] | None = None
-        self.n_ticks = 0  # unlike a clock, it stands still while the loop or the process does
+        # Time is counted in ticks, because unlike a clock they stand still while the event loop is
+        # blocked or the process is suspended.
+        self.n_ticks = 0
 
     def list_threads(self) -> list[int]:
         running = self.tracker.running.copy()
@@ -128,7 +137,12 @@ class Leftovers:
         self.tracker.abandoned.add(self.attempt)
 
     def is_executor_used_up(self) -> bool:
-        """Its size is private. It is used up if an empty call waits behind abandoned ones only."""
+        """Returns whether calls of abandoned handlers occupy all threads of the default executor.
+
+        The size of the executor is private, so an empty call serves as a probe. The executor is
+        used up if the probe has waited for PROBE_PATIENCE, no call has ended meanwhile, and all
+        running calls belong to abandoned attempts.
+        """
         if self.probe is None or self.probe.done() or self.n_ticks * TICK < PROBE_PATIENCE:
             return False
         attempts = {self.attempt, *self.tracker.running.copy().values()}

@@ -16,10 +16,12 @@ EXIT_SECONDS = 2
 
 
 def find_patience() -> float:
-    """Returns the seconds of an exit if the process has to spend them in advance, or else 0.
+    """Returns the seconds for which send() may wait in total for its events to be published.
 
-    A daemonic child of multiprocessing, such as a worker of a pool, is ended with SIGTERM. A handler
-    for that signal would keep its parent from terminating a child that is stuck in C.
+    This is 0 in a process that has a normal exit, because the exit hook waits for the events there.
+    A daemonic child of multiprocessing, such as a worker of a pool, is ended with SIGTERM and runs
+    no hook, so it has to wait in advance. Handling that signal is not an option, because the parent
+    could then not terminate a child that is stuck in C code.
     """
     module = sys.modules.get("multiprocessing")
     if module is None or module.parent_process() is None:
@@ -28,7 +30,10 @@ def find_patience() -> float:
 
 
 class _AfterHandlers:
-    """An argument for atexit, which releases it when the last exit handler has returned."""
+    """Calls `function` after the last exit handler has returned.
+
+    It is passed as an argument to atexit.register(), and atexit releases its arguments only then.
+    """
 
     def __init__(self, function: Callable[[], None]) -> None:
         self.function = function
@@ -38,13 +43,18 @@ class _AfterHandlers:
 
 
 class ExitHook:
-    """`finish` gets the time, by time.monotonic(), at which it has to return."""
+    """Calls `finish` when the process exits, and again for what is published after that.
+
+    The argument of `finish` is the time, by time.monotonic(), by which it has to return.
+    """
 
     def __init__(self, finish: Callable[[float], None]) -> None:
         self.finish = finish
         self.has_begun = self.covers_children = False
         self.pid = os.getpid()
-        self.deadline = 0.0  # of the repetitions; after Ctrl-C, they do not wait
+        # The deadline for repeated calls of `finish`. It stays 0 if Ctrl-C has interrupted the
+        # first call, so that the later calls do not wait.
+        self.deadline = 0.0
         self.thread_id: int | None = None  # of the thread that has run the hook
         atexit.register(self._run)
         atexit.register(lambda _argument: None, _AfterHandlers(self._end))
@@ -62,16 +72,23 @@ class ExitHook:
             self.repeat_if_past()
 
     def repeat_if_past(self) -> None:
-        """For what the warnings of the exit have published, and for later exit handlers.
+        """Calls `finish` again if the current thread has already run the hook.
 
-        The caller may be a log handler, so the warnings go to standard error.
+        This sends the events that later exit handlers publish, or that log handlers publish for the
+        warnings of the exit. The caller may itself be a log handler, so any further warnings go to
+        standard error.
         """
         if self.thread_id is not None and self.thread_id == threading.get_ident():
             with at_depth(DEPTH_MAX):
                 self.finish(self.deadline)
 
     def _end(self) -> None:
-        """Covers other threads during later exit handlers, and an import in an exit handler."""
+        """Runs the hook a last time, after all exit handlers.
+
+        This covers the events that other threads have sent during later exit handlers. It also
+        covers a package that was first imported in an exit handler, which is too late for atexit to
+        call _run().
+        """
         # A child of multiprocessing may discard the handlers of its parent without running them.
         if self.has_begun or os.getpid() == self.pid:
             try:
@@ -80,7 +97,11 @@ class ExitHook:
                 end_starts()
 
     def _cover_children(self) -> None:
-        """A child of multiprocessing ends with os._exit(), and runs only its own finalizers."""
+        """Makes the hook run in the children of multiprocessing, if that module is in use.
+
+        Such a child ends with os._exit(), so it skips atexit and runs only the finalizers of
+        multiprocessing.
+        """
         if not self.covers_children and "multiprocessing.util" in sys.modules:
             from multiprocessing.util import register_after_fork
 
@@ -94,10 +115,11 @@ class ExitHook:
         Finalize(None, self._end_child, exitpriority=-sys.maxsize)
 
     def _end_child(self) -> None:
-        """Runs the hook after the wait for the threads, which may still publish.
+        """Runs the hook in a child after its threads have ended, because they may still publish.
 
         Before Python 3.13, a child runs its finalizers, then prints its traceback, and then calls
-        threading._shutdown() to wait. Waiting here would hold the traceback back.
+        threading._shutdown() to wait for its threads. Waiting in this finalizer would delay the
+        traceback, so the hook is attached to threading._shutdown() there.
         """
         shutdown = threading._shutdown  # type: ignore[attr-defined]
 

@@ -17,7 +17,8 @@ from ._types import Error, Json, log
 class Extender:
     def __init__(self, group: Group, leases: Leases) -> None:
         self.group, self.leases = group, leases
-        # An extension that gets stuck must leave time for another one before the leases end.
+        # A request that gets stuck must time out early enough for another one to be sent before the
+        # leases run out.
         self.timeout = min(max(group.lease_ms / 4000, 1), TIMEOUT)
         self.connection = connect(group.endpoint)
         self.is_over = threading.Event()
@@ -44,7 +45,10 @@ class Extender:
             thread.join(TICK)
 
     def _send(self, progress: Values) -> Json | None:
-        """Raises an error only if the request is worth repeating, as it is or without the progress."""
+        """Extends the leases and reports `progress`. Returns None after a final refusal.
+
+        Raises an error only if the request is worth repeating, as it is or without the progress.
+        """
         try:
             answer: Json = self.group.post(
                 self.connection,
@@ -62,8 +66,9 @@ class Extender:
     def _extend(self) -> None:
         leases = self.leases
         with leases.lock:
-            # The answer is not about a job that starts meanwhile, even one that has the receipt of
-            # a delivered outcome.
+            # Only the jobs in this copy may be interrupted. The answer says nothing about a job
+            # that starts during the request, even if that job has the same receipt as an outcome
+            # that has just been delivered.
             jobs = dict(leases.running)
             values = [(receipt, job._progress or b"") for receipt, job in jobs.items()]
             values += [(receipt, b"") for receipt in leases.unconfirmed.difference(jobs)]

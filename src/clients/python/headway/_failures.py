@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""What the exception of a handler means for its job."""
+"""Classifies the exception of a handler, and turns it into the nack that fails the attempt."""
 from __future__ import annotations
 
 import asyncio
@@ -13,11 +13,13 @@ from ._types import Json, PermanentFailure, Postpone, Retry
 
 REASON_MAX = 8192  # characters; headwayd keeps the start and the end of a longer reason too
 CAUSES_MAX = 16
-# characters of a frame or a message, so that a long message leaves room for the frames
+# The most characters of one frame or message in a traceback, so that a long message leaves room for
+# the frames.
 STACK_PART_MAX = 400
 STDERR_MAX = 2048  # characters
 
-# As subprocess and as a shell report them, and the status of ffmpeg and ssh, which catch them.
+# The exit statuses of a program that SIGINT or SIGTERM has ended: -N from subprocess, 128 + N from
+# a shell, and 255 from ffmpeg and ssh, which catch these signals.
 _STOP_STATUSES = {
     255,
     *(status for number in (signal.SIGINT, signal.SIGTERM) for status in (-number, 128 + number)),
@@ -29,9 +31,9 @@ def is_deliberate(error: BaseException) -> bool:
 
 
 def _with_causes(error: BaseException) -> list[BaseException]:
-    """The exceptions that a traceback would show.
+    """Returns `error` and the causes and group members that its traceback would show.
 
-    A deliberate one has only the cause that the handler has named.
+    For a deliberate exception, such as Retry, only a cause that was named with `from` is followed.
     """
     found, pending = list[BaseException](), [error]
     while pending and len(found) < CAUSES_MAX:
@@ -54,8 +56,9 @@ def _with_causes(error: BaseException) -> list[BaseException]:
 
 
 def tells_of_stop_signal(error: BaseException) -> bool:
-    """Whether a program that the handler has started was ended by a signal that may be on its way
-    to the worker too.
+    """Returns whether `error` suggests that a stop signal has ended a child process of the handler.
+
+    The same signal may be on its way to the worker too.
     """
     return any(
         cause.returncode in _STOP_STATUSES
@@ -66,7 +69,11 @@ def tells_of_stop_signal(error: BaseException) -> bool:
 
 
 def is_interruption(error: BaseException) -> bool:
-    """A cancellation among the causes does not count, because the timeouts of asyncio have one."""
+    """Returns whether the handler was cancelled, or a stop signal has ended one of its children.
+
+    A cancellation among the causes of `error` does not count, because every timeout of asyncio is
+    caused by a cancellation.
+    """
     return isinstance(
         error, (asyncio.CancelledError, concurrent.futures.CancelledError)
     ) or tells_of_stop_signal(error)
@@ -81,14 +88,16 @@ def _describe(error: BaseException) -> str:
 
 
 def _shorten(text: str, length: int) -> str:
-    """The result is also valid as a string of headwayd."""
+    """Cuts the middle out of a long `text`, and replaces the NUL characters and lone surrogates
+    that headwayd does not accept.
+    """
     if len(text) > length:
         text = f"{text[:length // 2]}…{text[-length // 2:]}"
     return text.replace("\0", " ").encode(errors="replace").decode()
 
 
 def _format_stack(error: BaseException) -> str:
-    """The traceback from the handler on."""
+    """Returns the traceback of `error` without the frames of this package above the handler."""
     frames = error.__traceback__
     while frames is not None and frames.tb_frame.f_code.co_filename.startswith(
         os.path.dirname(__file__) + os.sep

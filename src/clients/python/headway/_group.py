@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The requests of one worker to its group."""
+"""The requests that a worker sends to its group: their path, their encoding and their limits."""
 from __future__ import annotations
 
 import os
@@ -15,14 +15,14 @@ from ._types import Duration, Error, Json, encode, to_ms
 TAKE_MAX = 1024
 EXTEND_MAX = 256  # jobs that fit into a request with their progress
 TIMEOUT = 10  # seconds until a request that does not wait for jobs is repeated
-TICK = 0.05  # seconds between two looks at something that cannot be awaited
+TICK = 0.05  # seconds between two checks of a condition that has to be polled
 
-# receipts with their results or their progress as JSON, or with b''
+# Pairs of a receipt and the job's result or progress as JSON, which is b"" if the job has none.
 Values = list[tuple[str, bytes]]
 
 
 def with_values(members: Json, name: str, values: Values) -> bytes:
-    """Encodes `members` and one more, an object of values that are JSON already."""
+    """Encodes `members` with the further member `name`, which maps receipts to encoded values."""
     pairs = b",".join(encode(receipt) + b":" + value for receipt, value in values if value)
     return (
         b'%s,"%s":{%s}}' % (encode(members)[:-1], name.encode(), pairs)
@@ -36,12 +36,18 @@ def with_receipts(members: Json, name: str, values: Values) -> bytes:
 
 
 def may_refuse_value(error: Error, values: Values) -> bool:
-    """headwayd has limits that are not checked here, such as the depth of nesting."""
+    """Returns whether headwayd may have refused the request because of one of the `values`.
+
+    headwayd has limits that the client does not check, such as the depth of nesting.
+    """
     return error.status in (400, 413) and any(value for _, value in values)
 
 
 class Group:
-    """It never changes, so threads can share it."""
+    """The address of a group and the identity of one worker in it.
+
+    It never changes, so threads can share it.
+    """
 
     def __init__(self, endpoint: Endpoint, bus: str, name: str, lease: Duration) -> None:
         self.endpoint, self.bus, self.name, self.path = endpoint, bus, name, bus_path(bus, name)

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """A child process that extends leases while the threads of its parent cannot run.
 
-That happens when a task keeps the interpreter lock, or does not yield to other greenlets. The
-parent writes a line of JSON for each change to a pipe. The child ends with the parent, so the jobs
-of a killed worker return after one lease.
+That happens when a task of Celery keeps the interpreter lock, or does not yield to other greenlets.
+The parent writes a line of JSON to a pipe whenever its set of receipts changes. The child ends with
+the parent, so the jobs of a killed worker return to their group after one lease.
 """
 from __future__ import annotations
 
@@ -24,8 +24,8 @@ from ._protocol import Request
 from ._threads import start_thread
 from ._types import Error, Json, decode, encode, warn_once
 
-# The signals that stop a worker often go to all its processes, and its running tasks still need
-# their leases then.
+# The child ignores the signals that stop a worker, because they often go to all its processes, and
+# the running tasks still need their leases during the stop.
 _PROGRAM = """import signal, sys
 for number in signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGQUIT:
     signal.signal(number, signal.SIG_IGN)
@@ -35,10 +35,11 @@ serve(int(sys.argv[1]))"""
 
 
 class Keeper:
-    """The side of the parent.
+    """Starts the child when it is first needed, restarts it if it dies, and tells it the receipts.
 
-    `settings` returns the arguments of an Endpoint, which do not belong on a command line. Its
-    address is final only after the first connection.
+    `settings` returns the arguments of an Endpoint. They include the token, so they go through the
+    pipe instead of the command line. `settings` is a function because the address is final only
+    after the first connection.
     """
 
     def __init__(self, settings: Callable[[], tuple[str, str, str | None]]) -> None:
@@ -54,7 +55,7 @@ class Keeper:
             self._tell(group, "add", receipts)
 
     def remove(self, group: Group, receipts: list[str] | None) -> None:
-        """None stands for all."""
+        """Stops extending the leases of `receipts`, or with None, all leases of `group`."""
         with self.lock:
             kept = self.receipts.pop(group, set()) if receipts is None else self.receipts[group]
             if removed := list(kept if receipts is None else kept.intersection(receipts)):
@@ -73,7 +74,8 @@ class Keeper:
         try:
             self._spawn()
         except OSError as error:
-            # A log handler must not run under the locks that are held here.
+            # The warning gets its own thread, because a log handler must not run under the locks
+            # that are held here.
             start_thread(
                 warn_once,
                 f"cannot start the process that extends leases, so a task that blocks the interpreter may run twice: {error}",
@@ -102,7 +104,10 @@ class Keeper:
 
 
 def _is_suspended(pid: int) -> bool:
-    """A worker that was stopped by a signal may stay so for good, and its jobs should go to others."""
+    """Returns whether a signal such as SIGSTOP has suspended the process.
+
+    It may never continue, so its leases are left to run out and its jobs go to other workers.
+    """
     try:
         return pathlib.Path(f"/proc/{pid}/stat").read_bytes().rpartition(b")")[2].split()[0] == b"T"
     except (OSError, IndexError):
@@ -113,7 +118,7 @@ class _Child:
     def __init__(self, endpoint: Endpoint, parent: int) -> None:
         self.connection, self.parent = connect(endpoint), parent
         self.lock = threading.Lock()
-        # by path and worker: the identity and the receipts
+        # Maps the path of a group and the name of a worker to its identity and its receipts.
         self.members: dict[tuple[str, str], tuple[Json, set[str]]] = {}
         self.period = 1.0
         self.has_changed = threading.Event()
@@ -145,8 +150,10 @@ class _Child:
                     )
 
     def run(self) -> None:
-        """A process that a task has forked keeps the pipe open, so its end is not the only sign of
-        the parent's.
+        """Extends the leases until the parent has ended.
+
+        The end of the pipe is not a reliable sign of that, because a process that a task has forked
+        keeps the pipe open. The loop therefore checks the parent's pid too.
         """
         self.has_changed.wait()
         while os.getppid() == self.parent:

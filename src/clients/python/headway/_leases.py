@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""What the taker, the settler and the extender of a worker share: its jobs, and the interfaces to
-the rest of it.
+"""The state that the taker, the settler and the extender of a worker share.
+
+Leases has the jobs and their outcomes. Slots and Owner are the interfaces through which the three
+threads reach the rest of the worker.
 """
 from __future__ import annotations
 
@@ -22,7 +24,7 @@ RELEASE: Json = {"release": True}
 class Slots(Protocol):
     """Decides how many jobs a worker may have.
 
-    Its methods are called with the lock of the Leases.
+    Its methods are called while the lock of the Leases is held.
     """
 
     polls_without_slot: bool  # whether a group without jobs is polled even while no slot is free
@@ -34,10 +36,10 @@ class Slots(Protocol):
         """Returns how many jobs the next take asks for."""
 
     def end_take(self) -> None:
-        """The reserved slots are in use, or free again."""
+        """Called after each take, when its reserved slots are either in use or free again."""
 
     def offer(self) -> None:
-        """A slot may have become free."""
+        """Called when a slot may have become free, so that a waiting taker can be woken."""
 
 
 class Owner(Protocol):
@@ -53,23 +55,24 @@ class Owner(Protocol):
         """Called after each take. `is_empty` says that the group has no unfinished job."""
 
     def cancel(self, jobs: list[Job]) -> None:
-        """headwayd no longer wants these running jobs."""
+        """Called with running jobs that were cancelled or have lost their leases."""
 
     def forget(self, receipts: list[str]) -> None:
-        """These need no lease any more. Called with the lock."""
+        """Called, with the lock held, for receipts whose leases need no more extensions."""
 
     def give_up(self, error: Error) -> None:
-        """headwayd has refused a request, and repeating it cannot change that."""
+        """Called when headwayd has refused a request, and repeating it would not help."""
 
     def fail(self, error: BaseException) -> None:
-        """A thread has ended with this error."""
+        """Called when a thread of the Membership has ended with `error`."""
 
 
 class Phase(enum.Enum):
-    """Of the taker."""
+    """What the taker is doing, which decides who sends acknowledgments and how a stop ends it."""
 
     JOINING = enum.auto()
-    # it waits for a slot or for an answer that comes at once, so it will carry acknowledgments soon
+    # The taker waits for a free slot, or for an answer that comes at once, so its next take can
+    # soon carry acknowledgments.
     READY = enum.auto()
     POLLING = enum.auto()
     PAUSING = enum.auto()
@@ -87,20 +90,25 @@ class Leases:
         self.can_take, self.can_settle = threading.Condition(lock), threading.Condition(lock)
         self.phase = Phase.JOINING
         self.running: dict[str, Job] = {}
-        # receipts of the outcomes that wait below or are on their way
+        # The receipts of the jobs whose outcomes headwayd has not confirmed yet.
         self.unconfirmed: set[str] = set()
         self.acks: collections.deque[tuple[str, bytes]] = collections.deque()
-        # Outcomes that need a request each. They keep their slots, so they cannot pile up.
+        # Outcomes that need a request each: nacks, and results that headwayd may refuse. An item is
+        # (receipt, members of the nack, result). It occupies a slot, so these cannot pile up.
         self.singles: collections.deque[tuple[str, Json, bytes]] = collections.deque()
-        # receipts of postponed jobs that an older headwayd has refused, with their due times
+        # An older headwayd cannot postpone a job, so the worker keeps the lease and releases the
+        # job when it is due. This maps the receipts of such jobs to their due times, by
+        # time.time().
         self.held: dict[str, float] = {}
         self.alive_at = time.monotonic()
         self.stalled: weakref.WeakSet[Job] = weakref.WeakSet()
 
     def note_alive(self, lease_ms: int) -> None:
-        """Finds the jobs whose leases have run out while no thread could extend them.
+        """Notes that the worker's threads can run, and marks the running jobs as `stalled` if they
+        could not for longer than a lease.
 
-        headwayd accepts a late result, so no answer may ever tell of that.
+        The worker has to notice this itself. headwayd accepts a late result, so its answers may
+        never reveal that a lease has run out.
         """
         with self.lock:
             before, self.alive_at = self.alive_at, time.monotonic()
@@ -111,6 +119,7 @@ class Leases:
         return len(self.running) + len(self.singles)
 
     def is_settler_to_ack(self) -> bool:
+        """Returns whether the settler has to send acknowledgments, because no take is due soon."""
         return self.phase is not Phase.READY or self.slots.count_free() <= 0
 
     def add_outcome(self, receipt: str, nack: Json | None, result: bytes = b"") -> None:
@@ -124,7 +133,7 @@ class Leases:
             self.can_settle.notify()
 
     def settle(self, job: Job, nack: Json | None) -> bool:
-        """Only the first outcome of a job counts. Returns whether this is it."""
+        """Records the outcome of a running job. Returns False if the job has an outcome already."""
         with self.lock:
             if is_running := self.running.get(job._receipt) is job:
                 del self.running[job._receipt]
@@ -146,9 +155,10 @@ class Leases:
         return acks
 
     def restore_acks(self, acks: Values, error: Error) -> bool:
-        """Keeps the acknowledgments of a failed request.
+        """Queues the acknowledgments of a failed request again.
 
-        Returns whether one of their results may be what was refused.
+        Returns whether headwayd may have refused one of their results. In that case each gets a
+        request of its own, which shows which result it was.
         """
         is_suspect = may_refuse_value(error, acks)
         with self.lock:
@@ -176,7 +186,7 @@ class Leases:
             self.owner.cancel(jobs)
 
     def give_up(self, error: Error) -> None:
-        """The leases cannot be kept either."""
+        """Reports a final refusal, and interrupts all jobs, because their leases cannot be kept."""
         with self.lock:
             self.owner.give_up(error)
             self.interrupt(list(self.running))

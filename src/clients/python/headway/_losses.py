@@ -28,7 +28,7 @@ _instances: weakref.WeakSet[Losses] = weakref.WeakSet()
 
 
 def find_losses() -> list[Losses]:
-    """Those of this process. One that has something to tell outlives its publisher."""
+    """Returns the Losses of this process. One with pending reports outlives its publisher."""
     return [losses for losses in list(_instances) if losses.pid == os.getpid()]
 
 
@@ -36,15 +36,19 @@ def find_losses() -> list[Losses]:
 class _Loss:
     error: Error
     count: int
-    depth: int  # at which the events were sent
+    depth: int  # the report depth (see _reports.py) at which the events were sent
 
 
 class Losses:
-    """The program's code runs in threads of its own, never in the one that sends.
+    """The failed events of one publisher, until the program has been told about them.
 
-    A log handler that waits for the publisher holds the handler's lock, so a sender that logged
-    would wait for it in turn. Nobody waits for the locks of this class: they only decide which
-    thread tells. The owner's lock has to be held for add() and take_failure(), and for nothing else.
+    The program learns of a failure from the next flush(), and also from `on_error` or a warning.
+    Its callback and its log handlers run in threads of their own, never in the sender's thread. A
+    log handler that waits for the publisher holds the handler's lock, so a sender that logged would
+    deadlock with it.
+
+    No thread blocks on the locks of this class: they only decide which thread makes the reports.
+    The sender's lock has to be held for add() and take_failure(), and for nothing else.
     """
 
     def __init__(self, bus: str, on_error: OnError | None) -> None:
@@ -63,12 +67,18 @@ class Losses:
         self.for_callback: dict[_Loss, None] = {}
         self.for_warning: dict[_Loss, None] = {}
         self.calling, self.warning = threading.Lock(), threading.Lock()
-        self.flushes: list[None] = []  # that are waiting, and will raise in place of a warning
+        # One item for each waiting flush. Warnings are held back meanwhile, because the flush will
+        # raise the failure instead.
+        self.flushes: list[None] = []
         self.quiet_until = -math.inf
         self.is_callback_slow = False
 
     def add(self, error: Error, count: int, sent_at: int) -> None:
-        """Each receiver gets a copy, because raising an exception changes its traceback."""
+        """Records `count` failed events that were sent at the report depth `sent_at`.
+
+        The flush and the report each get a copy of `error`, because raising an exception changes
+        its traceback.
+        """
         total = self.for_flush.setdefault(sent_at, _Loss(copy.copy(error), 0, sent_at))
         total.count += count
         total.error.in_doubt |= error.in_doubt
@@ -80,7 +90,10 @@ class Losses:
 
     @contextlib.contextmanager
     def awaited(self) -> Iterator[None]:
-        """A flush raises the failures instead of a warning, unless it is interrupted."""
+        """Holds warnings back while a flush waits, because the flush raises the failures instead.
+
+        If the flush is interrupted, the warnings follow after all.
+        """
         flushes = self.flushes if self.on_error is None else []
         flushes.append(None)
         try:
@@ -90,7 +103,11 @@ class Losses:
             self.report()
 
     def take_failure(self) -> Error | None:
-        """A flush within a report leaves the failures of the program to the program's own."""
+        """Returns the error for a flush to raise, if any, and forgets the failures that it covers.
+
+        A flush in a log handler or in `on_error` takes only the failures of events that were sent
+        at its own depth or deeper. The other failures are left for the program's own flush.
+        """
         least = get_depth()
         taken = [self.for_flush.pop(key) for key in list(self.for_flush) if key >= least]
         for loss in list(self.for_warning):
@@ -105,7 +122,11 @@ class Losses:
         return error
 
     def await_callbacks(self) -> None:
-        """Gives up for good if on_error stalls, because it may need a lock that the caller holds."""
+        """Waits until `on_error` has been called for the failures so far.
+
+        If a call of `on_error` stalls, this stops waiting, now and in all later flushes, because
+        the callback may need a lock that the caller holds.
+        """
         for loss in list(self.for_callback) if get_depth() == 0 else []:
             count, deadline = 0, math.inf
             while loss in self.for_callback and not self.is_callback_slow:
@@ -114,10 +135,10 @@ class Losses:
                 self.is_callback_slow = time.monotonic() > deadline
                 time.sleep(POLL)
 
-    # For telling
+    # Reporting
 
     def report(self) -> bool:
-        """Starts the threads that are needed. Returns False if one cannot start."""
+        """Starts threads for pending callbacks and warnings. Returns False if one cannot start."""
         if self.for_callback and not self.calling.locked() and not start_thread(self.call_back):
             return False
         if self.for_warning and not self.flushes and not self.warning.locked():
@@ -171,7 +192,10 @@ class Losses:
                 self.for_warning.pop(loss, None)
 
     def proceed_at_exit(self) -> bool:
-        """Returns whether all is told, except for a warning that is held back."""
+        """Continues the pending reports, in this thread if no other thread can start.
+
+        Returns whether all failures are reported, except for a warning that is being held back.
+        """
         if not self.report():
             self.call_back()
             self.warn()
@@ -179,6 +203,10 @@ class Losses:
         return not self.for_callback and bool(is_held or not self.for_warning)
 
     def warn_at_exit(self) -> None:
-        """Includes what another thread is still telling, because the exit waits no longer."""
+        """Logs all failures whose report has not finished.
+
+        This includes those that another thread is still reporting, because the exit waits no
+        longer.
+        """
         if losses := [*self.for_callback, *self.for_warning]:
             self._log(losses, get_depth())

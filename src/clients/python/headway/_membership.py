@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """The three threads with which a worker takes part in one group.
 
-Each has a connection of its own, so no handler can hold them up, not even one that blocks an event
-loop. The settler and the extender start with the first job, because a worker of Celery can have
-hundreds of idle queues.
+The taker asks for jobs, the settler reports their outcomes, and the extender keeps their leases.
+Each thread has a connection of its own, so no handler can hold it up, not even one that blocks an
+event loop. The settler and the extender start only with the first job, because a worker of Celery
+can have hundreds of idle queues.
 """
 from __future__ import annotations
 
@@ -47,7 +48,7 @@ class Membership:
         self._start(self.taker)
 
     def end(self) -> None:
-        """Returns when the outcomes of all jobs are delivered. The owner has decided to stop."""
+        """Returns when all outcomes are delivered. Call it once should_stop() is true."""
         self.taker.end(self.threads[self.taker])
         if self.settler in self.threads:
             self.threads[self.settler].join()

@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""A publisher without I/O: it turns events into batches, and answers into their outcomes.
+"""The core of a publisher, without I/O: it groups events into batches, and decides from each answer
+whether they are published, have failed or are sent again.
 
 All events are in one queue. Callers only append to it or mark entries, so a KeyboardInterrupt
-cannot leave it inconsistent. The batch is the front of the queue, which only the sender removes.
+cannot leave it inconsistent. The current batch is the front of the queue, and only the sender
+removes entries from there.
 """
 from __future__ import annotations
 
@@ -24,8 +26,8 @@ from ._types import Duration, Error, Json, encode_and_warn, log, to_ms
 BUFFER_EVENTS, BUFFER_BYTES = 8192, 4 << 20
 BATCH_EVENTS, BATCH_BYTES = 4096, 1 << 20
 JOIN_BYTES = 64 << 10
-# Seconds between the starts of two batches that no call waits for. At this pace, the keys of ten
-# minutes stay below the 65 536 that a bus keeps.
+# Seconds between the starts of two batches that no call waits for. Each batch has an idempotency
+# key, and at this pace the keys of ten minutes stay below the 65 536 that a bus keeps.
 BATCH_INTERVAL = 0.01
 
 _OPTIONS = "type", "retain", "ttl", "meta", "principal", "priority"
@@ -68,7 +70,10 @@ class Pipe:
         return b'%s,"data":%s}' % (self.head, encode_and_warn(data))
 
     def convert(self, item: Any) -> str | bytes:
-        """Returns a string to join, or else an event. It can log, so call it without a lock."""
+        """Returns `item` itself if it is a string to join, or else its encoded event.
+
+        Encoding can log a warning, so the caller must not hold a lock.
+        """
         if isinstance(item, (bytes, bytearray)):
             raise TypeError("pipe() got bytes; decode them first, as text=True of Popen does")
         return item if self.join and isinstance(item, str) else self.encode(item)
@@ -86,17 +91,20 @@ class Entry:
     number: int
     offset: int
     pipe: Pipe | None
-    report: Report | None  # that has sent it
-    depth: int  # of that report at the time
+    report: Report | None  # the report during which the event was sent, if any
+    depth: int  # the depth of that report when the event was sent
     is_withdrawn: bool = False
-    is_reported: bool = False  # as unsent
+    is_reported: bool = False  # whether a warning at exit has counted the event as unsent
 
     def is_wanted(self) -> bool:
         return not (self.is_withdrawn if self.pipe is None else self.pipe.is_ended)
 
 
 def _may_concern_one_event(error: Error) -> bool:
-    """Any other refusal, such as that of the token, would be the same for each half of a batch."""
+    """Returns whether a single event may have caused the refusal, so that halving the batch helps.
+
+    Any other refusal, such as that of the token, would be the same for each half.
+    """
     return error.status in (400, 403, 413, 429, 501) and error.code != "host_refused"
 
 
@@ -106,10 +114,14 @@ def _check_confirmation(answer: Answer) -> None:
 
 
 class Batch:
-    """The events that are being published, through all repetitions and halvings.
+    """The events that are being published, until each is published or has failed.
 
-    The key changes only when headwayd has accepted it. If an attempt was in doubt and its
-    repetition is refused, the halves therefore cannot be published in addition to the whole.
+    headwayd publishes all events of a request or none. After a refusal that a single event may have
+    caused, the batch is halved repeatedly, so that only the events at fault fail.
+
+    The idempotency key changes only after headwayd has accepted a request. If an attempt was in
+    doubt and its repetition is refused, the halves therefore have the same key, and cannot be
+    published in addition to the whole.
     """
 
     def __init__(self, entries: list[Entry], retry_for: float, timeout: float) -> None:
@@ -117,7 +129,9 @@ class Batch:
         self.retry_for, self.timeout = retry_for, timeout
         self.key = os.urandom(16).hex()
         self.is_key_in_doubt = False
-        self.awaits_room = True  # in a full queue, until that has once been in vain
+        # Whether the batch waits for room in a full queue. After it has once waited in vain, its
+        # remaining parts fail without waiting.
+        self.awaits_room = True
         self._begin_part()
 
     def _begin_part(self) -> None:
@@ -159,9 +173,11 @@ class Batch:
                 entry.report.note_success()
 
     def _find_pause(self, error: Error) -> float | None:
+        """Returns the seconds until the part is sent again, or None if the time for that is up."""
         pause, now = self.backoff.next(error), time.monotonic()
         if error.status == 429 and not self.is_in_doubt:
-            # Smaller requests of others can take the room each time that it appears.
+            # Halve a part that is refused again after a pause, because the smaller requests of
+            # other publishers could take the room each time that it appears.
             if self.has_waited and len(self.parts[-1]) > 1:
                 self._halve()
                 self.has_waited = True
@@ -179,7 +195,8 @@ class Batch:
         if error.in_doubt:
             self.is_in_doubt = self.is_key_in_doubt = True
         may_pass = error.in_doubt or is_temporary(error)
-        # Waiting for a quota, such as that of values, would hold up events that do not need it.
+        # The batch does not wait for a quota, such as that of retained values, because that would
+        # hold up events that do not need the quota.
         needs_room = error.code == "bus_full" or (error.status == 429 and self.is_in_doubt)
         if may_pass or (needs_room and self.awaits_room):
             if (pause := self._find_pause(error)) is not None:
@@ -195,7 +212,10 @@ class Batch:
 
 
 class Outbox:
-    """The unpublished events of one publisher in one process. Its owner does the locking."""
+    """The unpublished events of one publisher in one process.
+
+    It is not thread-safe: its sender does the locking.
+    """
 
     def __init__(
         self, bus: str, retry_for: float, timeout: float, on_error: OnError | None
@@ -211,13 +231,15 @@ class Outbox:
         self.losses.clear()
         self.obstacle: str | None = None  # why the latest attempt has failed
         self.entries: collections.deque[Entry] = collections.deque()
-        self.n_events = self.n_bytes = 0  # of all that were ever added
+        self.n_events = self.n_bytes = 0  # the totals of all events that were ever added
         self.holders: dict[Pipe, None] = {}  # the pipes that hold strings, as an ordered set
-        self.due = math.inf  # no holder is due earlier
+        # No pipe in `holders` is due before this time.
+        self.due = math.inf
         self.batch: Batch | None = None
         self.batch_end = 0  # the number of the first event after the batch
         self.next_batch_at = -math.inf
-        self.urgent_end = 0  # the events before this number do not wait for that time
+        # Events with a number below this one are sent without waiting for `next_batch_at`.
+        self.urgent_end = 0
         self.has_news = False  # whether the sender has to be woken
 
     # For callers
@@ -237,11 +259,14 @@ class Outbox:
         return entry
 
     def hurry(self) -> None:
-        """Lets what was sent so far leave without a pause."""
+        """Lets the events that were added so far be sent without waiting for BATCH_INTERVAL."""
         self.urgent_end, self.has_news = self.n_events, True
 
     def add(self, topic: str, text: bytes) -> Entry:
-        """The event has its place in the order at once. The caller then waits for has_room()."""
+        """Appends an event even if the buffer is full, which fixes its place in the order.
+
+        The caller then waits until has_room() is true for the returned entry.
+        """
         self.check_open()
         for pipe in [pipe for pipe in self.holders if pipe.topic == topic]:
             self.release(pipe)
@@ -275,14 +300,14 @@ class Outbox:
         self.holders.pop(pipe, None)
 
     def release_all(self) -> Entry | None:
-        """Returns the last event that a flush has to wait for."""
+        """Makes events of all held strings, and returns the last event that a flush waits for."""
         for pipe in list(self.holders):
             self.release(pipe)
         self.hurry()
         return self.entries[-1] if self.entries else None
 
     def end(self, pipe: Pipe) -> None:
-        """No further event of the pipe is sent, except in a batch that may have been published."""
+        """Drops the unsent events of `pipe`, except those of a request that is in doubt."""
         pipe.is_ended, pipe.held, pipe.last = True, [], None
         self.holders.pop(pipe, None)
 
@@ -299,9 +324,11 @@ class Outbox:
         )
 
     def warn_of_unsent(self) -> None:
-        """What a warning of the exit has just sent is left to a call at a greater depth.
+        """Logs how many events are still unsent at exit.
 
-        That call counts the earlier events again, because their warning has not arrived.
+        A log handler may publish this very warning. Events that were sent at a greater report depth
+        than the current one are therefore left to a later call at a greater depth. That call counts
+        the earlier events again, because the warning about them has not arrived either.
         """
         unsent = [e for e in self.entries.copy() if e.is_wanted() and e.depth <= get_depth()]
         n_held = len(self.holders) if get_depth() == 0 else 0
@@ -374,7 +401,7 @@ class Outbox:
         self._remove_settled(self.batch)
 
     def reject(self, cause: Exception) -> float:
-        """Returns the seconds until the next request."""
+        """Handles a failed request, and returns the seconds until the next one."""
         assert self.batch is not None
         if isinstance(cause, Error):
             error = cause
@@ -397,7 +424,7 @@ class Outbox:
         return pause
 
     def _fail(self, pipe: Pipe, error: Error) -> None:
-        """Each caller gets a copy, because raising an exception changes its traceback."""
+        """Ends `pipe` with a copy of `error`, as raising an exception changes its traceback."""
         pipe.error = copy.copy(error)
         self.end(pipe)
         pipe.on_failure()

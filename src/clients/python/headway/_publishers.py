@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""What publisher() of the two clients returns."""
+"""Publisher and AsyncPublisher, which publisher() of the two clients returns.
+
+They put events into an Outbox, and wait for the sender that empties it.
+"""
 from __future__ import annotations
 
 import asyncio
@@ -48,7 +51,7 @@ def _withdrawing_if_interrupted(entry: Entry) -> Iterator[None]:
 
 
 class _Source:
-    """The iterable of a pipe. Either it or its iterator can hold a connection."""
+    """The iterable of a pipe and its iterator. Both are closed, as either may hold a connection."""
 
     def __init__(self, iterable: Any) -> None:
         self.iterable = iterable
@@ -116,7 +119,8 @@ class Publisher:
         `options` are the keywords of publish(), except `key`.
         """
         text = encode_event(topic, data, options)
-        # The warning of an exit must not prolong it by waiting for room.
+        # A log handler that publishes a warning of the exit does not wait for room, because that
+        # would prolong the exit.
         is_last = exit_hook.has_begun and get_depth() > 0
         with self._sender.lock:
             entry = self._outbox.add(topic, text)
@@ -124,7 +128,8 @@ class Publisher:
                 self._sender.wait_for(lambda: is_last or self._outbox.has_room(entry))
             is_safe = self._sender.confirm(entry)
         self._sender.await_reports()
-        # The caller may be a log handler, in which case the thread has to wait for its return.
+        # The warning gets its own thread and a limited wait, because the caller may be a log
+        # handler. The thread then cannot log until this call has returned.
         if not is_safe and (thread := start_thread(log.warning, _UNSAFE, self._outbox.bus)):
             thread.join(1)
         exit_hook.repeat_if_past()
@@ -252,7 +257,9 @@ class AsyncPublisher:
             raise
 
     async def _supervise(self, pipe: Pipe, source: _Source) -> None:
-        """The iterable has a task of its own, so that it cannot delay or catch the pipe's end."""
+        """Runs the pipe. The iterable is read in a task of its own, so that it can neither delay
+        the end of the pipe nor catch its cancellation.
+        """
         pump = asyncio.create_task(self._pump(pipe, source))
         pipe.on_failure = pump.cancel
         try:
@@ -279,7 +286,8 @@ class AsyncPublisher:
                 if (count := count + 1) % ITEMS_PER_TURN == 0:
                     await asyncio.sleep(0)
         except (Exception, asyncio.CancelledError) as error:
-            # The cancel scopes of a generator have to end in the task that has entered them.
+            # The source is closed here, because the cancel scopes of a generator have to end in the
+            # task that has entered them.
             await source.close_async(error)
             return error
         return None

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Calls the program's log handlers, which may publish what they get.
+"""Logs the package's messages, and keeps log handlers that publish from causing an endless loop.
 
-Such a publish can fail and cause another report. The *depth* counts the reports that have led to
-the running code, so that this chain has an end.
+A *report* is a call of the program's log handlers or of `on_error`. These may publish what they
+get, and such a publish can fail and cause another report. The *depth* counts the reports that have
+led to the running code, and DEPTH_MAX ends the chain.
 """
 from __future__ import annotations
 
@@ -14,15 +15,17 @@ import sys
 import time
 from typing import Any, Iterator
 
-DEPTH_MAX = 2  # at which a report goes to standard error, and runs no code of the program
+# At this depth, a report goes to standard error and runs no code of the program.
+DEPTH_MAX = 2
 LINGER = 1  # seconds
 
 
 class Report:
-    """The context of a callback, which the tasks that it starts inherit.
+    """Marks the context of a log handler or of `on_error`. Tasks that these start inherit it.
 
-    Such a task may be the program's ordinary work, which the callback has restarted. So the report
-    ends LINGER seconds after one of its events has been published, once the callback has returned.
+    Such a task may be the program's ordinary work, which the callback has restarted, so it must not
+    keep the depth forever. Once the callback has returned, the report therefore ends LINGER seconds
+    after one of its events has been published.
     """
 
     def __init__(self, depth: int) -> None:
@@ -55,7 +58,10 @@ def at_depth(value: int) -> Iterator[None]:
 
 
 class Log:
-    """A logger whose handlers cannot abort its caller. Callers must not hold a lock."""
+    """A logger that keeps the exceptions of log handlers from its caller, and limits the depth.
+
+    Callers must not hold a lock, because a log handler may call into this package.
+    """
 
     def __init__(self, name: str) -> None:
         self.logger = logging.getLogger(name)
@@ -68,7 +74,8 @@ class Log:
                     self.logger.log(level, message, *arguments, stacklevel=3, **options)
                     is_told = True
         finally:
-            # sys.stderr may lead to a logger, as in a worker of Celery.
+            # This uses sys.__stderr__, because sys.stderr may be redirected to a logger, as in a
+            # worker of Celery.
             if not is_told and sys.__stderr__ is not None:
                 with contextlib.suppress(OSError, ValueError):
                     sys.__stderr__.write(f"{message % arguments if arguments else message}\n")

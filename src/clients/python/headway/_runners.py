@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """The two ways to run handlers: in threads, and as tasks of an event loop.
 
-Each job gets a copy of the context variables of the caller of work(). No exception of a handler
-outlives the `except` clause that reports it, because its traceback keeps all local variables of the
-handler, and in a cycle would wait for the garbage collector.
+Each job gets a copy of the context variables of the caller of work(). The exception of a handler is
+never kept beyond the `except` clause that reports it. Its traceback holds all local variables of
+the handler, and in a reference cycle they would stay until the garbage collector runs.
 """
 from __future__ import annotations
 
@@ -27,7 +27,8 @@ from ._signals import signals
 from ._types import Job, job_cancellation, log
 from ._worker import ABANDON_AFTER, Runner, Worker
 
-# Seconds for which a failure waits for the stop signal that has ended a program of the handler.
+# When a stop signal has ended a child process of the handler, the worker waits this many seconds
+# for the same signal before it counts the attempt as failed.
 SIGNAL_GRACE = 0.25
 
 _NOT_BLOCKING = "the handler must be an ordinary function; for an async one, use AsyncClient"
@@ -49,7 +50,7 @@ def _format_thread(ident: int | None) -> str:
 
 
 def _format_coroutine(coroutine: Any) -> str:
-    """Task.print_stack() shows only the outermost frame."""
+    """Formats the whole chain of awaits, because Task.print_stack() shows only the outermost."""
     frames = []
     while frame := getattr(coroutine, "cr_frame", None) or getattr(coroutine, "gi_frame", None):
         frames.append((frame, frame.f_lineno))
@@ -102,7 +103,7 @@ class Threads:
             pass
 
     def _attempt(self, job: Job | None) -> bool:
-        """Returns whether the thread is still needed."""
+        """Runs the handler for `job`, and returns whether the thread is still needed."""
         if job is None:
             return False
         self.threads[job] = threading.get_ident()
@@ -151,7 +152,8 @@ class Tasks:
         self.thread = threading.get_ident()
         self.context = contextvars.copy_context()
         self.tasks: dict[Job, asyncio.Task[None]] = {}
-        self.awaited: dict[Job, Awaitable[object] | None] = {}  # of the tasks that have started
+        # What the handler has returned to await, for each job whose task has started.
+        self.awaited: dict[Job, Awaitable[object] | None] = {}
         self.leftovers: dict[Job, Leftovers] = {}
         self.has_returned = asyncio.Event()
         self.is_aborted = False
@@ -170,8 +172,10 @@ class Tasks:
                 task.cancel()
 
     def abandon(self, job: Job) -> None:
-        """A handler that blocks the event loop keeps its slot, because no other job could run in
-        it.
+        """Passes the abandonment on to the event loop.
+
+        A handler that blocks the loop therefore keeps its slot, which no other job could use
+        anyway.
         """
         awaited = self.awaited.get(job)
         if getattr(awaited, "cr_running", False):
@@ -198,8 +202,9 @@ class Tasks:
             self.worker.fail_as_stuck()
 
     async def _await_threads(self, job: Job) -> None:
-        """A cancellation does not end a call of asyncio.to_thread(), which therefore counts as a
-        part of its handler.
+        """Waits for the calls of asyncio.to_thread() that an interrupted handler has left behind.
+
+        A cancellation does not end such a call, so it counts as a part of its handler.
         """
         self.leftovers[job] = leftovers = Leftovers(self.tracker)
         if job in self.worker.abandoned:
@@ -213,8 +218,9 @@ class Tasks:
             self.leftovers.pop(job).close()
 
     async def await_stop(self) -> None:
-        """Waits for the end of run() after a signal or a cancellation, unless a handler calls this
-        and would wait for itself.
+        """Waits for the end of run() if a signal or a cancellation is stopping the worker.
+
+        It returns at once if the caller is a handler, which would wait for itself.
         """
         if self.loop is asyncio.get_running_loop() and attempt_token.get(None) is None:
             await asyncio.sleep(0)  # for a cancellation of run() to arrive
@@ -223,8 +229,10 @@ class Tasks:
 
     @types.coroutine
     def _await(self, job: Job, awaited: Awaitable[object]) -> Generator[Any, Any, object]:
-        """Like `await`, but leaves an abandoned handler behind when asyncio.run() cancels the
-        remaining tasks and waits for them.
+        """Like `await`, but keeps a cancellation from the handler once the worker has ended.
+
+        asyncio.run() cancels the remaining tasks and waits for them. An abandoned handler that
+        ignores cancellations would block it, so that handler is left behind.
         """
         steps = awaited if inspect.isgenerator(awaited) else awaited.__await__()
         resume = functools.partial(steps.send, None)
@@ -242,7 +250,8 @@ class Tasks:
         except StopIteration as end:
             return end.value
         finally:
-            future = None  # it may have the exception, whose traceback has this frame
+            # The future may hold an exception whose traceback holds this frame, which is a cycle.
+            future = None
             del resume
 
     async def _attempt(self, job: Job) -> None:
@@ -264,8 +273,9 @@ class Tasks:
             elif job._is_interrupted:
                 await self._await_threads(job)
             elif isinstance(error, asyncio.CancelledError):
-                # asyncio.run() cancels the remaining tasks in any order, and only that of run()
-                # makes this a stop.
+                # asyncio.run() cancels the remaining tasks in any order, and the worker stops only
+                # when the task of run() is cancelled. Yield once, so that the worker learns of the
+                # stop before it judges this job.
                 with contextlib.suppress(asyncio.CancelledError):
                     await asyncio.sleep(0)
             elif (

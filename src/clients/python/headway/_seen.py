@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The events that a fair subscription has delivered ahead of its position."""
+"""Remembers the events that a fair subscription has delivered ahead of its position.
+
+headwayd sends these events again after a reconnect, and the subscription has to skip them.
+"""
 from __future__ import annotations
 
 import array
@@ -9,18 +12,22 @@ SEEN_MAX = 8 * 65536  # eight times the events of a default ring
 
 
 class Seen:
-    """A full set forgets its smallest id. That event may then come twice, but none is lost."""
+    """A set of at most SEEN_MAX event ids.
+
+    A full set forgets its smallest id. That event may then be delivered twice, but none is lost.
+    """
 
     def __init__(self) -> None:
-        self.ids = array.array("Q")  # rising
-        self.start = 0  # the ids before it are forgotten
+        self.ids = array.array("Q")  # in ascending order
+        self.start = 0  # the ids before this index are forgotten
 
     def add(self, event_id: int) -> bool:
         """Returns whether the id is new."""
         place = bisect.bisect_left(self.ids, event_id, self.start)
         if place < len(self.ids) and self.ids[place] == event_id:
             return False
-        if place == self.start > 0:  # the oldest waiting event needs no others to move
+        # A new smallest id reuses a forgotten element, so that no other ids have to move.
+        if place == self.start > 0:
             self.start -= 1
             self.ids[self.start] = event_id
         else:

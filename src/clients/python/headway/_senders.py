@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """The two ways to empty an Outbox: in a thread, and in a task of an event loop.
 
-Either runs only while there is work, so a publisher that nobody closes can be collected.
+The thread or task runs only while there is work, so that a publisher that is never closed can still
+be garbage-collected.
 """
 from __future__ import annotations
 
@@ -30,13 +31,19 @@ LINGER = 1  # seconds for which an idle thread waits for further events
 Send = Callable[[Request], Answer]
 
 _senders: weakref.WeakSet[ThreadSender | TaskSender] = weakref.WeakSet()
-_heirs: list[ThreadSender] = []  # of publishers whose event loops have ended before the exit
-# The process ids and buses for which a worker of a pool has closed a publisher.
+# Keeps alive the senders that take over at exit from publishers whose event loops have ended.
+_heirs: list[ThreadSender] = []
+# The process ids and buses for which a worker of a pool has closed a publisher. Such a program
+# evidently flushes its events, so later publishers of that bus do not wait in confirm().
 _closed: set[tuple[int, str]] = set()
 
 
 def _reset_if_inherited(sender: ThreadSender | TaskSender) -> None:
-    """Callers check this too, because a server that is written in C can fork without the hooks."""
+    """Empties a sender that has come through fork(), because the parent publishes its events.
+
+    Senders also call this whenever they are used, because a server that is written in C can fork
+    without running the hooks of os.register_at_fork().
+    """
     if sender.outbox.pid != os.getpid():
         sender.reset()
         sender.outbox.clear()
@@ -55,7 +62,8 @@ def _finish(deadline: float) -> None:
     try:
         _leave_events_to_parent()
         while time.monotonic() < deadline:
-            # A report can publish, and a sender can fail, while the other is being asked.
+            # A report can publish an event, and a sender can fail and cause a report, so the losses
+            # are checked both before and after the senders.
             is_told = _tell_losses()
             are_idle = all([sender.proceed_at_exit(deadline) for sender in list(_senders)])
             if is_told and are_idle and _tell_losses():
@@ -74,7 +82,7 @@ def note_close(outbox: Outbox) -> None:
 
 
 def _adopt(outbox: Outbox, send: Send) -> None:
-    """A thread sends what a publisher of asyncio leaves behind when it is collected."""
+    """Hands the unsent events of an AsyncPublisher that was garbage-collected to a thread."""
     if outbox.pid == os.getpid() and not outbox.is_idle():
         sender = ThreadSender(outbox, send)
         with sender.lock:
@@ -86,10 +94,11 @@ exit_hook = ExitHook(_finish)
 
 
 class ThreadSender:
-    """Callers hold `lock` while they use the outbox or wait.
+    """Sends the batches of an Outbox from a thread.
 
-    A lock that was made before the patches of gevent does not exclude other greenlets. Its holder
-    must therefore not yield, which Thread.start() would do.
+    Callers hold `lock` while they use the outbox or wait. A lock that was created before gevent
+    patched the standard library does not exclude other greenlets. Its holder must therefore not
+    yield, so the thread is not started with Thread.start(), which would yield.
     """
 
     def __init__(self, outbox: Outbox, send: Send) -> None:
@@ -101,7 +110,7 @@ class ThreadSender:
         self._lock = threading.RLock()
         self.news, self.progress = threading.Condition(self._lock), threading.Condition(self._lock)
         self.thread: object | None = None  # the ticket of the thread that sends
-        # The seconds that confirm() has left.
+        # The seconds for which confirm() may still wait, or None until its first call.
         self.patience: float | None = 0 if (os.getpid(), self.outbox.bus) in _closed else None
 
     @property
@@ -126,7 +135,11 @@ class ThreadSender:
         self.progress.wait_for(condition)
 
     def confirm(self, entry: Entry) -> bool:
-        """Waits for `entry` in a process without a normal exit. Returns False when that ends."""
+        """Waits until `entry` is settled, if the process may end without running the exit hook.
+
+        All such waits together are limited by find_patience(). The call that uses up this time
+        returns False, so that its caller can warn.
+        """
         if self.patience is None:
             self.patience = find_patience()
         if self.patience <= 0 or self.thread is None:
@@ -135,13 +148,16 @@ class ThreadSender:
         self.outbox.hurry()
         self._wake()
         self.progress.wait_for(lambda: self.outbox.is_settled(entry), self.patience)
-        if self.patience <= 0:  # another thread has flushed, or has used it up
+        if self.patience <= 0:  # another thread has flushed, or has used up the time
             return True
         self.patience -= time.monotonic() - began
         return self.patience > 0
 
     def await_reports(self) -> None:
-        """Follows confirm() without the lock, because the end of the process cuts reports off too."""
+        """Waits for the reports of failures, which a sudden end of the process would cut off too.
+
+        It is called after confirm(), without the lock, and uses the same allowance of time.
+        """
         while self.patience and self.patience > 0 and get_depth() == 0:
             if self.outbox.losses.proceed_at_exit():
                 return
@@ -149,7 +165,10 @@ class ThreadSender:
             self.patience -= POLL
 
     def proceed_at_exit(self, deadline: float) -> bool:
-        """Returns whether all is done. Python 3.12 starts no thread then, so this one may send."""
+        """Continues to send during the exit, and returns whether the outbox is empty.
+
+        Python 3.12 cannot start a thread during the exit, so the calling thread may have to send.
+        """
         with self.lock:
             self.outbox.release_all()
             with contextlib.suppress(RuntimeError):
@@ -177,7 +196,7 @@ class ThreadSender:
         return None
 
     def _attempt(self, request: Request) -> float:
-        """Returns the seconds until the next one."""
+        """Sends `request`, and returns the seconds until the next attempt."""
         try:
             answer = self.send(request)
             with self.lock:
@@ -197,7 +216,10 @@ class ThreadSender:
 
 
 class TaskSender:
-    """If its task is cancelled, as at the end of asyncio.run(), the next caller starts another."""
+    """Sends the batches of an Outbox from a task.
+
+    If the task is cancelled, as at the end of asyncio.run(), the next caller starts another.
+    """
 
     def __init__(
         self, outbox: Outbox, send: Callable[[Request], Awaitable[Answer]], send_blocking: Send
@@ -209,7 +231,10 @@ class TaskSender:
         self.adoption.atexit = False
 
     def proceed_at_exit(self, _deadline: float) -> bool:
-        """A thread takes over, unless the event loop has one of its own and still runs."""
+        """Hands the outbox to a ThreadSender, unless the event loop still runs in another thread.
+
+        Returns whether the outbox is empty.
+        """
         if not self.outbox.is_idle() and not (self.loop is not None and self.loop.is_running()):
             self.adoption.detach()
             _senders.discard(self)
@@ -223,7 +248,7 @@ class TaskSender:
         self.timer: asyncio.TimerHandle | None = None
 
     def enter_loop(self) -> None:
-        """Callers do this before they use the outbox."""
+        """Binds the sender to the running event loop. Call it before each use of the outbox."""
         _reset_if_inherited(self)
         if (loop := asyncio.get_running_loop()) is self.loop:
             return
@@ -250,7 +275,11 @@ class TaskSender:
         self.progress.clear()
 
     def _report(self) -> None:
-        """Log handlers may need the main event loop, but may be waiting for any other."""
+        """Calls `on_error` in the event loop, and logs the warnings.
+
+        Log handlers may need the event loop of the main thread, so that loop calls them itself. A
+        log handler may be waiting for any other loop, whose warnings therefore go to a thread.
+        """
         self.outbox.losses.call_back()
         if threading.current_thread() is threading.main_thread():
             self.outbox.losses.warn()

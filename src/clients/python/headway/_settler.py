@@ -15,21 +15,25 @@ from ._types import Error, Json, log
 
 
 def _cannot_postpone(error: Error, nack: Json) -> bool:
+    """Returns whether an older headwayd has refused a nack that postpones its job."""
     return error.code == "invalid_option" and "release" in nack and "delayMs" in nack
 
 
 def _cannot_take_stack(error: Error, nack: Json) -> bool:
-    """An older headwayd refuses the member."""
+    """Returns whether an older headwayd may have refused a nack for its member `stack`."""
     return error.code == "invalid_option" and "stack" in nack
 
 
 class Settler:
-    """After the last job of a stop, it keeps trying for `retry_for` seconds."""
+    """Delivers the outcomes in the Leases, and repeats the requests that fail.
+
+    When the worker stops, the settler gives up `retry_for` seconds after the last job has ended.
+    """
 
     def __init__(self, group: Group, leases: Leases, retry_for: float) -> None:
         self.group, self.leases, self.retry_for = group, leases, retry_for
         self.connection = connect(group.endpoint)
-        self.has_ended = False  # under the lock
+        self.has_ended = False  # protected by the lock of the Leases
         self.n_dropped = 0
 
     def run(self) -> None:

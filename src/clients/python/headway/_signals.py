@@ -1,5 +1,10 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""SIGTERM and SIGINT, which exist once per process, however many workers share its event loop."""
+"""Stops the workers of a process on SIGTERM and SIGINT.
+
+Signal handlers exist once per process, so all workers of the main thread share them. The first
+signal lets the running jobs finish, and a later one ends the process at once. The *host* is the
+program that has called work(). Its own signal handlers are called too.
+"""
 from __future__ import annotations
 
 import asyncio
@@ -17,18 +22,23 @@ from ._types import log
 from ._worker import Worker
 
 STOP_SIGNALS: tuple[int, ...] = (signal.SIGTERM, signal.SIGINT)
-# Seconds in which a further signal is the same request. Launchers pass on a signal that the process
-# has also got directly.
+# For this many seconds after a signal, a further signal counts as the same request, because a
+# launcher may forward a signal that the process has also received directly.
 REPEAT_WINDOW = 0.5
-# The number and length in seconds of the pauses at the end of that window, in which the main thread
-# can get the interpreter lock.
+# That window ends with TURNS pauses of TURN seconds. In each, the main thread can get the
+# interpreter lock and handle a pending signal.
 TURNS, TURN = 5, 0.02
-# Seconds that a program gets for its own cleanup after a signal that only its workers have heard.
+# After a signal that only the workers have handled, the program has this many seconds to exit
+# before a warning says that it is still running.
 EXIT_GRACE = 5
 
 
 def _is_own_handler_of_host(handler: Any) -> bool:
-    """Those of Python and of asyncio.run() would interrupt the running jobs."""
+    """Returns whether the host has installed `handler`, which then has to be called too.
+
+    The default handlers of Python and of asyncio.run() do not count, because they would interrupt
+    the running jobs.
+    """
     module = getattr(getattr(handler, "func", handler), "__module__", None)
     if sys.version_info >= (3, 11) and module == asyncio.Runner.__module__:
         return False
@@ -46,7 +56,9 @@ def _is_in_event_loop() -> bool:
 class _Signals:
     def __init__(self) -> None:
         self.workers: list[Worker] = []
-        self.raised: BaseException | None = None  # by the handler of the host, such as SystemExit
+        # What the host's signal handler has raised, such as SystemExit. It is raised again when the
+        # last worker has ended.
+        self.raised: BaseException | None = None
         self.previous: dict[int, Any] = {}
         self.pid = 0
         self.is_unheard = False  # the host has no handler for the signal that came
@@ -56,21 +68,22 @@ class _Signals:
     def handle(self, number: int, frame: FrameType | None) -> None:
         previous = self.previous[number]
         if not self.workers and self.pid == os.getpid():
-            # The host has replaced this function for a while, and put it back or calls it after the
-            # end of the workers.
+            # The host has replaced this handler for a while. Now that the workers have ended, it
+            # has either put the handler back or calls it from its own.
             if signal.getsignal(number) == self.handle:
                 signal.signal(number, previous)
                 signal.raise_signal(number)
             elif _is_own_handler_of_host(previous):
                 previous(number, frame)
-        # A forked process gets here if the host has wrapped this function, and must still be able
-        # to be terminated.
+        # A second request to stop ends the process at once. So does any signal in a forked process,
+        # which gets here if the host has wrapped this handler, and must remain possible to
+        # terminate.
         elif self.pid != os.getpid() or (
             self.came_at is not None and self.closed == self.came_at and not self.window_left()
         ):
             signal.signal(number, signal.SIG_DFL)
             signal.raise_signal(number)
-            # the first process of a container is immune to the default action
+            # The first process of a container is immune to the default action.
             os._exit(128 + number)
         elif self.came_at is None:
             self._open_window()
@@ -83,7 +96,8 @@ class _Signals:
                 try:
                     previous(number, frame)
                 except BaseException as error:
-                    # Out of a task, only these two would reach the host.
+                    # The error is raised again later, from the task of work(). Only these two types
+                    # reach the host from a task, so any other is raised now.
                     if _is_in_event_loop() and not isinstance(
                         error, (SystemExit, KeyboardInterrupt)
                     ):
@@ -96,17 +110,18 @@ class _Signals:
 
     def _open_window(self) -> None:
         self.came_at = came_at = time.monotonic()
-        # threading.Thread would take locks, which a signal handler must not.
-        # without a thread, the next signal closes the window
+        # threading.Thread would take locks, which a signal handler must not do. If no thread can
+        # start, the next signal closes the window instead.
         with contextlib.suppress(RuntimeError):
             start_bare_thread(lambda _ticket: self._close_window(came_at))
 
     def _close_window(self, came_at: float) -> None:
-        """A repeat waits while a job holds the interpreter lock, so the time at which it is handled
-        says too little.
+        """Ends the window in which further signals are ignored. It runs in a thread of its own.
 
-        The main thread cannot be asked to close the window, because a job may block its event loop
-        for good.
+        The clock alone is not enough. A repeated signal stays pending while a job holds the
+        interpreter lock, so it may be handled long after it has arrived. This thread therefore
+        first gives the main thread some turns to handle it. The main thread cannot be asked to
+        close the window, because a job may block its event loop for good.
         """
         time.sleep(REPEAT_WINDOW - TURNS * TURN)
         for _ in range(TURNS):
@@ -121,9 +136,10 @@ class _Signals:
             )
 
     def window_left(self) -> float:
-        """A worker stays for this long.
+        """Returns the seconds for which a further signal still counts as the same request.
 
-        Otherwise the repeat of its signal would kill the program while that cleans up.
+        A worker delays its return for this long. Otherwise the repeated signal would find the
+        handlers restored, and kill the program while it cleans up.
         """
         return (
             0 if self.came_at is None else max(self.came_at + REPEAT_WINDOW - time.monotonic(), 0)
@@ -131,6 +147,10 @@ class _Signals:
 
     @contextlib.contextmanager
     def stopping(self, worker: Worker) -> Iterator[None]:
+        """Makes SIGTERM and SIGINT stop `worker` during the block.
+
+        It does nothing for a worker that has a `stop` flag or is not in the main thread.
+        """
         if worker.flag is not None or threading.current_thread() is not threading.main_thread():
             yield
             return
@@ -157,7 +177,8 @@ class _Signals:
                 timer.start()
             if worker.error is not None:  # the host must not exit with 0
                 self.raised = None
-            # Any earlier, it would end the event loop under the jobs of another worker.
+            # Only the last worker raises the host's exception, which would otherwise end the event
+            # loop while another worker still runs jobs.
             if not self.workers and self.raised is not None:
                 raise self.raised
 
@@ -167,7 +188,10 @@ _forking = threading.local()
 
 
 def _block_before_fork() -> None:
-    """Python discards a signal that reaches the child before its interpreter is ready."""
+    """Blocks the stop signals during fork(), so that they stay pending in the child.
+
+    Python discards a signal that reaches the child before its interpreter is ready.
+    """
     _forking.mask = (
         signal.pthread_sigmask(signal.SIG_BLOCK, STOP_SIGNALS) if signals.workers else None
     )
@@ -179,9 +203,10 @@ def _unblock_after_fork() -> None:
 
 
 def _reset_in_child() -> None:
-    """A handler in Python misses a signal that comes just before the child waits for a lock.
+    """Restores the default action of the stop signals in a forked child.
 
-    A process pool that terminates this child would then wait for it forever.
+    A handler that is written in Python misses a signal that comes just before the child waits for a
+    lock. A process pool that terminates the child would then wait for it forever.
     """
     for number in STOP_SIGNALS:
         if signal.getsignal(number) == signals.handle:

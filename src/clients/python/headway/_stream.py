@@ -23,7 +23,10 @@ SILENCE_MAX = 60  # seconds, which is four heartbeats
 
 
 def add_loss(bus: str, lost: int, gap: Json) -> int:
-    """Logs a gap, because no event may follow to report it, and adds it to `lost`."""
+    """Returns `lost` plus the count of `gap`, or -1 if either is unknown.
+
+    It also logs the gap, because there may be no later event to report the loss in `Event.lost`.
+    """
     count: int = gap.get("count") or -1
     log.warning(
         '%s events of bus "%s" were lost (%s)',
@@ -35,11 +38,15 @@ def add_loss(bus: str, lost: int, gap: Json) -> int:
 
 
 def _may_move(notice: Json, old: str, new: str) -> bool:
-    """Only a bus that does not know the old position can move a reader back."""
+    """Returns whether `notice` may move the reader from the position `old` to `new`.
+
+    Only a bus that does not know the old position can move a reader back.
+    """
     reason = (notice.get("data") or {}).get("reason")
     if reason == "unknown_position":
         return True
-    if reason == "expired":  # before 0.6, this has the position at which the stream began
+    # Before 0.6, headwayd gives this notice the position at which the stream began.
+    if reason == "expired":
         return False
     (old_id, _, old_epoch), (new_id, _, new_epoch) = old.partition("@"), new.partition("@")
     if old_epoch and new_epoch and old_epoch != new_epoch:
@@ -48,6 +55,12 @@ def _may_move(notice: Json, old: str, new: str) -> bool:
 
 
 class Subscription:
+    """The state of one subscription across its connections.
+
+    For each connection, the reader sends request(), passes the response headers to begin() and the
+    body to feed(), and then waits for the time that pause_after() returns.
+    """
+
     def __init__(self, bus: str, parameters: Json) -> None:
         self.bus = bus
         self.path = f"{bus_path(bus)}/events"
@@ -56,28 +69,34 @@ class Subscription:
         self.lost = 0
         self.is_truncated = False
         self.has_begun = False  # whether the reader has got an event
-        # While headwayd repeats the values after a gap: the positions delivered since. `position`
-        # stays before the gap until the values are complete, so that a new stream repeats them.
+        # While headwayd repeats the retained values after a gap, this has the positions that were
+        # delivered since the gap, and otherwise it is None. `position` stays before the gap until
+        # the values are complete, so that a new connection repeats them.
         self.delivered: set[str | None] | None = None
-        self.counted_id = 0  # meanwhile, the events up to this one are delivered or counted as lost
+        # While the values are repeated, the events up to this id have been delivered or counted as
+        # lost, so a gap that comes again does not count them twice.
+        self.counted_id = 0
         self.values: dict[str, tuple[str, int]] = {}  # with `values`: each topic's type and id
-        self.unconfirmed: set[str] = set()  # those that headwayd has not repeated since a gap
+        # The topics in `values` that headwayd has not repeated since a gap.
+        self.unconfirmed: set[str] = set()
         self.is_fair = bool(parameters.get("fair"))
-        self.seen = Seen()  # with `fair`, it takes the place of the items of `delivered`
+        # With `fair`, duplicates are recognized by this set instead of the items of `delivered`.
+        self.seen = Seen()
         self.owed: set[int] = set()  # the ids of the values to deliver again after a gap
         self.epoch = ""  # of this connection, if the bus exists
         self.is_over = False
         self.backoff = Backoff()
         self.retry_after: float | None = None  # seconds that this connection has asked for
-        self.has_retry = False  # whether it has had a `retry:`
+        self.has_retry = False  # whether this connection has had a `retry:` line
         self.pieces: list[bytes] = []  # of a line that has not ended yet
         self.fields: dict[bytes, bytes] = {}  # of a message that has not ended yet
 
     def request(self) -> Request:
-        # Otherwise each event is a chunk, which costs the HTTP libraries more than the event.
+        # Without this header, each event is an HTTP chunk, and the HTTP libraries spend more time
+        # on the chunk than on the event.
         headers = {"Prefer": "unchunked"}
         if self.position is not None:
-            # It takes precedence over the parameters that say where to start.
+            # This header takes precedence over the parameters that say where to start.
             headers["Last-Event-ID"] = self.position
         return Request(
             "GET", with_query(self.path, self.parameters), headers=headers, timeout=SILENCE_MAX
@@ -90,7 +109,8 @@ class Subscription:
             )
         self.pieces, self.fields, self.has_retry = [], {}, False
         self.epoch = headers.get("headway-epoch", "")[:8]
-        # A subscription that is refused for now also has the status 200.
+        # A subscription that is temporarily refused also gets the status 200, so a successful
+        # answer can have Retry-After.
         self.retry_after = parse_retry_after(headers)
 
     def feed(self, chunk: bytes) -> list[Event]:
@@ -123,7 +143,11 @@ class Subscription:
         return events
 
     def _note_retry(self, digits: bytes) -> None:
-        """The first is a constant for EventSource. With a second, a stop spreads out a crowd."""
+        """Takes the delay before the next connection from a `retry:` line.
+
+        The first such line of a stream is a constant for EventSource, and is ignored. headwayd
+        sends a second one when it stops, so that its subscribers do not all reconnect at once.
+        """
         if self.has_retry and digits.isdigit() and len(digits) <= 9:
             self.retry_after = int(digits) / 1000
         self.has_retry = True
@@ -135,13 +159,18 @@ class Subscription:
 
     def _choose_position(self, envelope: Json, offered: str | None) -> str | None:
         if not offered and "seq" in envelope and self.epoch:
-            return f"0@{self.epoch}"  # it has overtaken event 1
+            # In a fair stream, this event has overtaken event 1, so the position is still 0.
+            return f"0@{self.epoch}"
         if "id" in envelope or not offered or not self.position:
             return offered
         return offered if _may_move(envelope, self.position, offered) else self.position
 
     def _note_truncation(self) -> None:
-        """Before 0.6, headwayd tells it only after the replay, when the first event may be out."""
+        """Records that the beginning of the replay is missing.
+
+        Before 0.6, headwayd says so only after the replay. If the first event has been delivered by
+        then, it cannot be marked as truncated, so a warning is logged instead.
+        """
         if self.has_begun and not self.is_truncated:
             log.warning('bus "%s" no longer had the beginning of the replay', self.bus)
         self.is_truncated = True
@@ -198,7 +227,7 @@ class Subscription:
             self.values[topic] = envelope["type"], envelope["id"]
 
     def _take_back(self, topic: str) -> Event:
-        """Returns the removal of a value that has vanished during a gap."""
+        """Returns an event that removes the value of `topic`, which has vanished during a gap."""
         self.unconfirmed.remove(topic)
         removal = {"id": 0, "type": self.values.pop(topic)[0], "topic": topic, "retain": True}
         removal["_meta"] = {"serverTimestamp": int(time.time() * 1000)}
@@ -227,7 +256,8 @@ class Subscription:
             return 0
         if error is None:
             error = Error("the event stream has ended", "unavailable")
-        # Proxies have many statuses for an outage.
+        # Proxies report an outage with many different statuses, so any 5xx that is not from
+        # headwayd counts as temporary.
         is_outage = (error.status or 0) >= 500 and not is_error_of_headwayd(error)
         if not is_outage and not is_temporary(error):
             raise error

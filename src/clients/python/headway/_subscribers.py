@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""What subscribe() of the two clients returns.
+"""The iterators that subscribe() of the two clients returns. They do the I/O of a Subscription.
 
-An exception ends a generator, but a timeout must not end a subscription. The generators here yield
-None for it, and the classes around them raise. A read that has timed out cannot be resumed either,
-so with a timeout, a thread or a task does the reading.
+An exception ends a generator, but a timeout must not end a subscription. The generators here
+therefore yield None for a timeout, and the classes around them raise TimeoutError. A read that has
+timed out cannot be resumed either, so with a timeout, a thread or a task does the reading.
 """
 from __future__ import annotations
 
@@ -34,7 +34,8 @@ def _check_arrival(event: Event | None) -> Event:
 class _Reader:
     """Reads a subscription until any thread stops it.
 
-    It has queues instead of locks, because a signal handler or the garbage collector may stop it.
+    It uses queues instead of locks, because stop() may be called from a signal handler or by the
+    garbage collector, where taking a lock could deadlock.
     """
 
     def __init__(self, endpoint: Endpoint, begin: Callable[[], Subscription]) -> None:
@@ -118,7 +119,7 @@ class Events(Generator[Event, None, None]):
         self._is_closed = False
 
     def __getattr__(self, name: str) -> Any:
-        """For attributes such as gi_frame, which inspect.getgeneratorstate() reads."""
+        """Forwards attributes such as gi_frame, which inspect.getgeneratorstate() reads."""
         return getattr(super().__getattribute__("_events"), name)
 
     def send(self, value: None) -> Event:
@@ -137,7 +138,8 @@ class Events(Generator[Event, None, None]):
     def close(self) -> None:
         self._is_closed = True
         self._reader.stop()
-        with contextlib.suppress(ValueError):  # it runs in another thread, and ends there
+        # ValueError means that the generator is running in another thread, where it will end.
+        with contextlib.suppress(ValueError):
             self._events.close()
 
 

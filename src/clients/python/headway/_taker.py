@@ -3,12 +3,12 @@
 acknowledgments along.
 
 A take that carries acknowledgments never waits for jobs. Its answer therefore confirms them
-promptly, and a long poll can end without leaving any in doubt.
+promptly, and a long poll can be ended without leaving an acknowledgment in doubt.
 
 A stop must not lose an answer with jobs, because their leases would run out and cost them an
-attempt. On a Unix socket, the worker closes the sending half, upon which headwayd ends the poll and
-still answers. TLS and proxies drop the answer then, and a proxy cannot be recognized, so over TCP
-the polls are short and a stop waits for the current one.
+attempt. On a Unix socket, the worker shuts down the sending half of the connection, upon which
+headwayd ends the poll and still answers. TLS and proxies would drop that answer, and a proxy cannot
+be recognized, so over TCP the polls are short and a stop waits for the current one.
 """
 from __future__ import annotations
 
@@ -27,13 +27,16 @@ from ._types import Error, Job, Json, log, to_event
 
 LONG_POLL_MS = 20000
 SHORT_POLL_MS = 2000
-HANG_UP_WAIT = 2  # seconds for the answer to a poll that is over
+HANG_UP_WAIT = 2  # seconds for which a stop waits for the answer after a poll has ended
 
 
 @dataclasses.dataclass(frozen=True)
 class Terms:
-    group_options: Json | None  # None: the group exists
+    """How a taker joins its group and asks for jobs."""
+
+    group_options: Json | None  # None if the group exists already, so that it need not be joined
     take_options: Json
+    # Whether a poll can be ended by shutting down the sending half, as on a Unix socket.
     can_hang_up: bool
 
 
@@ -77,7 +80,7 @@ class Taker:
                 self._accept(answer)
 
     def end(self, thread: threading.Thread) -> None:
-        """Returns when `thread` has left run(). The owner has decided to stop."""
+        """Returns when `thread` has left run(). Call it once should_stop() is true."""
         leases = self.leases
         with leases.lock:
             leases.can_take.notify()

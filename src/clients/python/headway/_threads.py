@@ -13,7 +13,9 @@ import threading
 import time
 from typing import Callable
 
-START_SECONDS = 2  # a ticket that Ctrl-C has left behind must not block the exit
+# The longest time for which the exit waits for starting threads. It needs a limit, because Ctrl-C
+# can leave a ticket in `_starting` whose thread never starts.
+START_SECONDS = 2
 
 _starting: set[object] = set()  # the tickets of threads that have not begun to run
 _has_ended = False
@@ -22,7 +24,10 @@ os.register_at_fork(after_in_child=_starting.clear)
 
 
 def start_thread(function: Callable[..., object], *arguments: object) -> threading.Thread | None:
-    """Returns None if no thread can start, as during an exit of Python 3.12."""
+    """Runs `function` in a daemon thread, with a copy of the current context variables.
+
+    Returns None if no thread can start, as during an exit of Python 3.12.
+    """
     run = contextvars.copy_context().run
     thread = threading.Thread(None, run, "headway-report", (function, *arguments), daemon=True)
     _starting.add(thread)
@@ -38,7 +43,11 @@ def start_thread(function: Callable[..., object], *arguments: object) -> threadi
 
 
 def start_bare_thread(function: Callable[[object], object]) -> object:
-    """Takes no lock and lets no other greenlet run. Returns a ticket, which `function` gets too."""
+    """Starts a thread without taking a lock or letting another greenlet run.
+
+    Returns a ticket, which is a unique object that identifies the thread and is also passed to
+    `function`.
+    """
 
     def run() -> None:
         _starting.discard(ticket)

@@ -103,7 +103,7 @@ class Postpone(Exception):
         )
 
     def __reduce__(self) -> tuple[Any, ...]:
-        """A pool of processes pickles it, and by default would leave out the keyword."""
+        """Keeps `delay` when a process pool pickles the exception. The default would drop it."""
         return functools.partial(type(self), delay=self.delay_ms / 1000), (self.reason,)
 
 
@@ -126,11 +126,12 @@ class Event:
     retain: bool = False
     lost: int = 0
     position: str | None = None
-    truncated = False  # not a field, because programs unpack and compare those
+    # This is not a field of the dataclass, because programs unpack and compare the fields.
+    truncated = False
 
     @property
     def priority(self) -> int:
-        """That of its jobs, from -9 to 9. Like the fields, it can be set for this object alone."""
+        """The priority of the event's jobs, from -9 to 9. Setting it changes only this object."""
         given = self.meta.get("jobPriority")
         priority: int = vars(self).get("priority", given if isinstance(given, int) else 0)
         return priority
@@ -167,7 +168,7 @@ def to_event(envelope: Json, lost: int = 0, position: str | None = None) -> Even
     )
 
 
-# In a blocking handler, `cancelled` of its job.
+# While a blocking handler runs, this is the `cancelled` event of its job, which pipe() checks.
 job_cancellation: contextvars.ContextVar[threading.Event] = contextvars.ContextVar(
     "headway_job_cancellation"
 )
@@ -203,7 +204,7 @@ class Job:
         self._receipt = receipt
         self._progress: bytes | None = None
         self._on_cancel: Callable[[], object] | None = None
-        self._is_interrupted = False  # headwayd no longer wants it to run
+        self._is_interrupted = False  # whether the job was cancelled or has lost its lease
 
     def __repr__(self) -> str:
         return f"Job(id={self.id}, topic={self.topic!r}, attempt={self.attempt})"
@@ -248,9 +249,9 @@ def encode(value: Any, max_bytes: float = math.inf) -> bytes:
 
 
 def find_loss(text: bytes) -> str | None:
-    """Says what a reader of this result of encode() would miss.
+    """Describes the data that a reader of `text`, a result of encode(), would miss, if any.
 
-    Keys such as 1 and "1" become the same, and only one value stays.
+    Dictionary keys such as 1 and "1" become the same in JSON, and a reader keeps only one value.
     """
     repeated = []
 
@@ -276,7 +277,7 @@ def encode_and_warn(value: Any) -> bytes:
 
 def decode(text: bytes) -> Any:
     try:
-        # decode() also searches for white space at both ends, which headwayd does not send.
+        # raw_decode() saves the search for white space at both ends, which headwayd does not send.
         value, end = _decoder.raw_decode(string := text.decode())
         return value if end == len(string) else _decoder.decode(string)
     except ValueError:

@@ -38,6 +38,7 @@ from ._types import (
 
 RESULT_MAX_BYTES = 64 << 10
 ABANDON_AFTER = 5  # seconds for which a handler may go on when its job is no longer wanted
+# A worker fails when it has this many abandoned handlers, or `concurrency` of them if that is more.
 ABANDONED_MIN = 4
 
 
@@ -57,9 +58,9 @@ class Runner(Protocol):
         ...
 
     def abandon(self, job: Job) -> None:
-        """The handler of this job is overdue.
+        """Called when the handler of `job` still runs ABANDON_AFTER seconds after its interruption.
 
-        Calls Worker.abandon() if another job can run in its place.
+        The runner calls Worker.abandon() if another job can run in the handler's place.
         """
 
 
@@ -75,7 +76,7 @@ def _count(number: int, noun: str) -> str:
 
 
 class _Slots:
-    """One for each handler that can run at once."""
+    """The Slots of a Worker, which has one slot for each handler that can run at once."""
 
     polls_without_slot = False
 
@@ -89,7 +90,7 @@ class _Slots:
         return min(self.count_free(), TAKE_MAX)
 
     def end_take(self) -> None:
-        """Nobody else competes for the slots."""
+        """Does nothing, because no other taker competes for these slots."""
 
     def offer(self) -> None:
         self.worker.leases.can_take.notify()
@@ -130,19 +131,22 @@ class Worker:
             {"untilEmpty": self.until_empty},
             can_hang_up=endpoint.socket_path is not None,
         )
-        # A signal handler may write to this kind of queue, but must not take a lock.
+        # Wakes run(). It is a SimpleQueue because a signal handler may write to one, but must not
+        # take a lock.
         self.alarm: queue.SimpleQueue[threading.Event | None] = queue.SimpleQueue()
         self.is_stopping = False
-        self.has_request = False  # for a stop, as opposed to an error or an empty group
+        # Whether a stop was requested, as opposed to caused by an error or an empty group.
+        self.has_request = False
         self.has_signal = False
 
-        self.lock = threading.RLock()  # for the members below
+        self.lock = threading.RLock()  # protects the members below
         self.leases = Leases(self.lock, _Slots(self), self)
         self.membership = Membership(self.group, self.leases, terms, retry_for)
-        self.abandoned: set[Job] = set()  # whose handlers still run
+        self.abandoned: set[Job] = set()  # the abandoned jobs whose handlers still run
         self.is_bus_closed = False
         self.error: BaseException | None = None
-        # of a handler of the wrong kind; a job that fails with it has not run
+        # The error about a handler of the wrong kind. A job that fails with this very object has
+        # not run, so it is released without using an attempt.
         self.refusal: TypeError | None = None
 
     def stop(self) -> None:
@@ -174,10 +178,10 @@ class Worker:
         self.stop()
 
     def refuse_handler(self, message: str) -> TypeError:
-        """Ends the worker.
+        """Ends the worker because its handler is of the wrong kind, and returns the job's error.
 
-        Returns the error of the job, which uses an attempt because the handler may work for other
-        jobs.
+        That error is a separate object from `refusal`, so the job uses an attempt, because the
+        handler may work for other jobs.
         """
         with self.lock:
             self.refusal = self.refusal or TypeError(message)
@@ -225,13 +229,14 @@ class Worker:
             log.warning("waiting for %s; send the signal again to stop at once", what)
 
     def _judge(self, job: Job, error: BaseException) -> Json:
-        """Returns the members of a nack."""
+        """Logs the failure of a handler, and returns the members of the nack for its job."""
         if error is self.refusal:
             return RELEASE
         members = to_nack(error)
-        # The signal that stops the worker may have ended a program of the handler too. A handler
-        # can set the flag itself, and a job whose every failure was then excused would never leave
-        # the queue.
+        # A job that fails during a stop keeps its attempt, because the signal that stops the worker
+        # may have ended a child process of the handler too. After a stop by the `stop` flag, this
+        # holds only for interruptions. A handler can set that flag itself, and if every failure
+        # were then excused, its job would never leave the queue.
         if not is_deliberate(error) and (
             self.has_request or (self.is_stop_requested() and is_interruption(error))
         ):
@@ -255,7 +260,10 @@ class Worker:
         return members
 
     def finish(self, job: Job, result: Any = None, error: BaseException | None = None) -> bool:
-        """Returns whether this frees a slot, which the end of an abandoned handler does not."""
+        """Records how the handler of `job` has ended.
+
+        Returns whether this frees a slot. The slot of an abandoned handler was freed earlier.
+        """
         text = b""
         if error is None and result is not None:
             try:
@@ -290,12 +298,13 @@ class Worker:
         return has_slot
 
     def abandon(self, job: Job) -> bool:
-        """Frees the slot of a job whose handler goes on.
+        """Frees the slot of a job whose handler keeps running.
 
-        Returns False if it has finished meanwhile.
+        Returns False if the handler has finished meanwhile.
         """
         with self.lock:
-            if not self.leases.settle(job, RELEASE):  # a cancelled job has its lease until then
+            # A cancelled job keeps its lease until the worker releases it.
+            if not self.leases.settle(job, RELEASE):
                 return False
             self.abandoned.add(job)
             if len(self.abandoned) >= max(self.concurrency, ABANDONED_MIN):
@@ -303,7 +312,7 @@ class Worker:
         return True
 
     def _acknowledge_alone(self, job: Job, result: bytes) -> None:
-        """For an abandoned handler that returns after the end of the worker."""
+        """Acknowledges the job of an abandoned handler that has returned after the worker's end."""
         call = fetch(
             "POST",
             f"{self.group.path}/ack",
@@ -336,7 +345,7 @@ class Worker:
                 self.runner.abandon(job)
 
     def forget(self, receipts: list[str]) -> None:
-        """Only the extender keeps leases."""
+        """Does nothing, because only the extender keeps leases, and it reads them from Leases."""
 
     def give_up(self, error: Error) -> None:
         if not is_closed(error):
