@@ -7,7 +7,9 @@ import { join } from 'node:path';
 import { HeadwayError } from './errors.js';
 
 export const UNIX_SCHEME = 'http+unix:';
-/** Node.js cuts a longer path short, and would connect to whatever has that name. */
+/**
+ * Node.js truncates a longer path, and would then connect to whatever socket has the shorter name.
+ */
 const SOCKET_PATH_BYTES_MAX = 107;
 
 export interface Address {
@@ -20,7 +22,7 @@ export interface Address {
   target: { socketPath: string } | { hostname: string; port: string };
 }
 
-/** Follows g_get_user_runtime_dir(), which headwayd uses. */
+/** The folder of the socket is chosen as by g_get_user_runtime_dir(), which headwayd uses. */
 function defaultAddress(): string {
   const { HEADWAY_ADDRESS, XDG_RUNTIME_DIR, XDG_CACHE_HOME } = process.env;
   return (
@@ -69,7 +71,10 @@ export function parseAddress(text = defaultAddress()): Address {
   }
 }
 
-/** A token that was read from a file may end with a newline. The error does not show the token. */
+/**
+ * Returns the token without the newline that it may have if it was read from a file. The token is a
+ * secret, so the error message does not show it.
+ */
 export function parseToken(token = process.env.HEADWAY_TOKEN ?? ''): string | undefined {
   if (typeof token !== 'string' || !/^[!-~]*$/.test(token.trim()))
     throw new HeadwayError(
@@ -79,7 +84,10 @@ export function parseToken(token = process.env.HEADWAY_TOKEN ?? ''): string | un
   return token.trim() || undefined;
 }
 
-/** Node.js would accept any file, and then distrust every server. */
+/**
+ * Reads a CA file, and checks that it has a certificate. Node.js would accept any file, and then
+ * distrust every server.
+ */
 export function readAuthorities(path: string): string {
   try {
     const text = readFileSync(path, 'utf8');

@@ -8,7 +8,10 @@ import { type Entry, isWanted } from './send-buffer.js';
 import type { Transport } from './transport.js';
 import type { Warn } from './types.js';
 
-/** Smaller publishes of the same principal can keep a large batch from ever fitting its rate. */
+/**
+ * A batch that is still rate-limited after this many pauses is split, because smaller publishes of
+ * the same principal can keep a large batch from ever fitting into the rate.
+ */
 const PAUSES_BEFORE_SPLIT = 2;
 
 export interface Destination {
@@ -19,7 +22,10 @@ export interface Destination {
   warn: Warn;
 }
 
-/** Any other refusal, such as that of the token, would be the same for each half of a batch. */
+/**
+ * Whether a single event may have caused the refusal, so that halving the batch helps. Any other
+ * refusal, such as that of the token, would be the same for each half.
+ */
 function mayConcernOneEvent(error: HeadwayError): boolean {
   const isRefusal = [400, 403, 413, 429, 501].includes(error.status ?? 0);
   return isRefusal && !hasCode(error, 'host_refused') && !isTransient(error);
@@ -37,10 +43,14 @@ async function post({ transport, path }: Destination, batch: Entry[], key: strin
 }
 
 /**
- * The events that are being published, through all repetitions and halvings.
+ * The events that are being published, until each is published or has failed.
  *
- * The key changes only when headwayd has accepted it. If an attempt was in doubt and its repetition
- * is refused, the halves therefore cannot be published in addition to the whole.
+ * headwayd publishes all events of a request or none. After a refusal that a single event may have
+ * caused, the batch is halved repeatedly, so that only the events at fault fail.
+ *
+ * The idempotency key changes only after headwayd has accepted a request. If an attempt was in
+ * doubt and its repetition is refused, the halves therefore have the same key, and cannot be
+ * published in addition to the whole.
  */
 export class Batch {
   readonly #to: Destination;
@@ -48,7 +58,10 @@ export class Batch {
   readonly #parts: Entry[][];
   #key = randomUUID();
   #isKeyInDoubt = false;
-  /** In a full queue, until that has once been in vain. */
+  /**
+   * Whether the batch waits for room in a full queue. After it has once waited in vain, its
+   * remaining parts fail without waiting.
+   */
   #awaitsRoom = true;
 
   constructor(to: Destination, entries: Entry[]) {
@@ -74,7 +87,10 @@ export class Batch {
     }
   }
 
-  /** Throws if all events have failed. After `split`, some of them could be accepted. */
+  /**
+   * Sends `part` until it is published, and throws if all its events have failed. Returns `split`
+   * if headwayd might accept some of them in a smaller request.
+   */
   async #sendPart(part: Entry[]): Promise<'done' | 'split'> {
     const { bus, retryMs, warn } = this.#to;
     const backoff = new Backoff();
@@ -117,7 +133,10 @@ export class Batch {
     }
   }
 
-  /** Waiting for a quota, such as that of values, would hold up events that do not need it. */
+  /**
+   * Whether to send the same request again. The batch does not wait for a quota, such as that of
+   * retained values, because that would hold up events that do not need the quota.
+   */
   #isWorthRepeating(error: HeadwayError, isInDoubt: boolean): boolean {
     if (hasCode(error, 'bus_full') || (error.status === 429 && isInDoubt))
       return this.#awaitsRoom || isTransient(error);

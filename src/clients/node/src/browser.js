@@ -13,18 +13,18 @@
 
 const BACKOFF_MIN_MS = 100;
 const BACKOFF_MAX_MS = 3000;
-/** A longer timer would fire at once. */
+/** The longest delay of setTimeout(). A timer with a longer one would fire at once. */
 export const TIMER_MAX_MS = 2 ** 31 - 1;
 /** How long headwayd may be silent, beyond the time that a request asks it to wait. */
 export const SILENCE_MS = 30_000;
 const SILENT_HEARTBEATS = 4;
 const SILENCE_MIN_MS = 2000;
 const SILENCE_MAX_MS = 60_000;
-/** Of a renewal of the ticket. With the pauses between them, they take about 30 s. */
+/** The attempts to renew a ticket. With the pauses between them, they take about 30 s. */
 const RENEWAL_ATTEMPTS = 15;
-/** Above the largest event, and protects from a server that never ends a line. */
+/** This limit is above the largest event, and protects against a server that never ends a line. */
 const FRAME_CHARACTERS_MAX = 16 << 20;
-/** Eight times the events of a default ring. */
+/** The most ids that `Seen` keeps, which is eight times the events of a default ring. */
 const SEEN_MAX = 8 * 65536;
 
 // --- Errors --------------------------------------------------------------------------------------
@@ -70,7 +70,8 @@ export const hasCode = (error, ...codes) =>
   error instanceof HeadwayError && codes.includes(error.code ?? '');
 
 /**
- * A full queue or an exhausted quota also has the status 429, but may last for hours.
+ * Whether `error` is likely to go away soon, so that the request is worth repeating. A full queue
+ * or an exhausted quota does not count: it also has the status 429, but may last for hours.
  * @param {unknown} error
  * @returns {error is HeadwayError}
  */
@@ -82,7 +83,7 @@ export function isTransient(error) {
 }
 
 /**
- * The header has seconds or a date.
+ * Returns the delay in the header Retry-After, which has either seconds or a date.
  * @param {Head} head
  */
 function retryAfterMs({ headers }) {
@@ -92,7 +93,8 @@ function retryAfterMs({ headers }) {
 }
 
 /**
- * The errors for a 5xx without the JSON of headwayd. Proxies have many statuses for an outage.
+ * The errors for a 5xx answer that lacks the JSON of headwayd. Proxies report an outage with many
+ * different statuses, so a subscription reconnects after any of these errors.
  * @type {WeakSet<HeadwayError>}
  */
 const proxyFailures = new WeakSet();
@@ -118,7 +120,8 @@ export class Endpoint {
     const hasMessage = typeof error === 'string';
     const isOwn = hasMessage && typeof (code ?? details.sessionId) === 'string';
     const answersHead = text === '' && head.headers['content-type']?.includes('json');
-    // Some proxies have no route while the container of headwayd is replaced.
+    // Some proxies answer 404 while the container of headwayd is being replaced. If headwayd has
+    // answered here before, such a 404 therefore counts as a temporary outage.
     const isOutage = head.statusCode === 404 && this.isReached && !isOwn && !answersHead;
     const status = isOutage ? 503 : (head.statusCode ?? 0);
     const pauseMs = details.retryAfterMs ?? retryAfterMs(head);
@@ -153,7 +156,7 @@ export function parseAnswer(text, status = 200) {
 }
 
 /**
- * In a URL, an empty list would be no parameter at all, and select everything.
+ * Refuses an empty list. In a URL, it would be no parameter at all, and would select everything.
  * @template T
  * @param {string} name
  * @param {readonly T[] | undefined} list
@@ -233,7 +236,7 @@ export class Backoff {
   }
 
   /**
-   * The jitter keeps clients that failed together from returning together.
+   * Returns the next delay. Its jitter keeps clients that failed together from retrying together.
    * @param {HeadwayError} [error]
    * @param {number} [pauseMs] what a stream has asked for
    */
@@ -248,7 +251,7 @@ export class Backoff {
 /** Splits Server-Sent Events into frames. */
 class FrameParser {
   heartbeats = 0;
-  /** Before the next connection, or 0. */
+  /** The delay before the next connection that the stream has asked for, or 0. */
   pauseMs = 0;
   #hasRetry = false;
   #rest = '';
@@ -277,7 +280,9 @@ class FrameParser {
   }
 
   /**
-   * The first is a constant for EventSource. With a second, a stop spreads out a crowd.
+   * Takes the delay before the next connection from a `retry:` line. The first such line of a
+   * stream is a constant for EventSource, and is ignored. headwayd sends a second one when it
+   * stops, so that its subscribers do not all reconnect at once.
    * @param {string} digits
    */
   #noteRetry(digits) {
@@ -309,7 +314,7 @@ async function* readFrames(connection, parser) {
 }
 
 /**
- * Positions of different epochs have no order.
+ * Whether `position` comes before `other`. Positions of different epochs have no order.
  * @param {string} position
  * @param {string} other
  */
@@ -320,8 +325,9 @@ function isBefore(position, other) {
 }
 
 /**
- * What tells an event from all others. In a fair stream, several events have the same position,
- * and that of an initial value ends with the id at which the stream began.
+ * Returns a string that distinguishes an event from all others. The position alone does not do
+ * that: in a fair stream, several events have the same position, and the position of an initial
+ * value ends with the id at which the stream began, which differs between connections.
  * @param {Data} event
  * @param {string} [position]
  */
@@ -330,13 +336,14 @@ function identify({ seq, _meta }, position) {
 }
 
 /**
- * The ids that a fair subscription has delivered ahead of its position. A full set forgets its
- * smallest id. That event may then come twice, but none is lost.
+ * The ids that a fair subscription has delivered ahead of its position, and has to skip when
+ * headwayd sends them again after a reconnect. A full set forgets its smallest id. That event may
+ * then be delivered twice, but none is lost.
  */
 class Seen {
   /** @type {number[]} rising */
   #ids = [];
-  /** The ids before it are forgotten. */
+  /** The ids before this index are forgotten. */
   #start = 0;
 
   /** @param {number} id */
@@ -357,7 +364,7 @@ class Seen {
   add(id) {
     const place = this.#findAbove(id);
     if (place > this.#start && this.#ids[place - 1] === id) return false;
-    // The oldest waiting event needs no others to move.
+    // A new smallest id reuses a forgotten element, so that no other ids have to move.
     if (place === this.#start && place > 0) this.#ids[--this.#start] = id;
     else this.#ids.splice(place, 0, id);
     if (this.#ids.length - this.#start > SEEN_MAX) this.forgetUpTo(Number(this.#ids[this.#start]));
@@ -374,6 +381,8 @@ class Seen {
 }
 
 /**
+ * Turns the frames of successive connections into events, and resumes after each interruption.
+ *
  * The connection is read only when the application asks for an event, so the events of a slow
  * reader wait in headwayd.
  */
@@ -407,12 +416,12 @@ export class Subscription {
    */
   #reset;
   /**
-   * Meanwhile, the events up to this one are delivered or counted as lost. A new stream reports the
-   * gap again.
+   * While the values are repeated, the events up to this id have been delivered or counted as lost.
+   * A new connection reports the gap again, and these events must not be counted twice.
    */
   #countedId = 0;
   /**
-   * Only if principals take turns, which the URL of a page can also ask for.
+   * Set only in a fair stream. A page can also ask for one in its URL, without the option `fair`.
    * @type {Seen | undefined}
    */
   #seen;
@@ -434,7 +443,8 @@ export class Subscription {
   }
 
   /**
-   * A generator queues return() and throw() behind a next() that waits, so these end that wait.
+   * Returns the generator of the events. A generator queues return() and throw() behind a pending
+   * next(), so both are wrapped to abort that next() first.
    * @returns {AsyncGenerator<ReceivedEvent, void>}
    */
   events() {
@@ -512,8 +522,9 @@ export class Subscription {
         );
       }
       this.#source.endpoint.isReached = true;
-      // The status 200 proves nothing. A refused stream has it too, with one notice, and so has the
-      // empty stream with which a proxy keeps an EventSource trying.
+      // The status 200 does not prove that the subscription was accepted. A refused stream has that
+      // status too, with one notice, and so has the empty stream with which a proxy keeps an
+      // EventSource trying.
       let isAccepted = false;
       for await (const frames of readFrames(connection, parser)) {
         for (const frame of frames) {
@@ -538,8 +549,12 @@ export class Subscription {
   }
 
   /**
-   * The position passes the last events that did not match. One of another epoch would skip the gap
-   * that tells of it, and with `expired`, that of a headwayd before 0.6 can be stale.
+   * Handles the notice `closed`: returns if the stream is complete, and otherwise throws an error
+   * that leads to a reconnect.
+   *
+   * The position of the notice is adopted, because it skips the last events that did not match.
+   * There are two exceptions. A position of another epoch would skip the gap that reports the new
+   * epoch. With the reason `expired`, the position from a headwayd before 0.6 can be stale.
    * @param {Event} notice
    * @param {string | undefined} position
    * @param {Head} head
@@ -566,14 +581,16 @@ export class Subscription {
   }
 
   /**
-   * In a fair stream, `seq` is the event's id, and `id` only the position. Pages that have `fair=1`
-   * in their URL rely on that.
+   * Handles an event of a fair stream, in which `seq` is the event's id and `id` only the position.
+   * `id` is replaced only with the option `fair`, because pages that have `fair=1` in their URL
+   * rely on the original members.
    * @param {Data} event
    * @param {Head} head
    */
   #noteTurn(event, { headers }) {
     const epoch = headers['headway-epoch'];
-    // An event that overtakes event 1 has no position. Without one, a new stream would start anew.
+    // An event that overtakes event 1 has no position. Position 0 is recorded for it, because a
+    // reconnect without a position would start the subscription anew.
     if (event.id === undefined && this.#position === undefined && epoch)
       this.#advance(`0@${epoch.slice(0, 8)}`);
     if (this.#options.isFair) event.id = event.seq;
@@ -581,7 +598,7 @@ export class Subscription {
   }
 
   /**
-   * The warning is for the case that no further event comes.
+   * Adds a loss to `lost` of the next event. It also warns, because no further event may come.
    * @param {number} count
    * @param {string} reason
    */
@@ -592,7 +609,10 @@ export class Subscription {
     this.#options.onLoss?.({ lost: count, truncated: false });
   }
 
-  /** An older headwayd tells this only after the replay, when the first event may have left. */
+  /**
+   * Records that the beginning of the replay is missing. An older headwayd says so only after the
+   * replay. If the first event has been delivered by then, a warning has to replace its mark.
+   */
   #noteTruncation() {
     const { bus, follows, warn, onLoss } = this.#options;
     if (this.isTruncated) return;
@@ -608,7 +628,7 @@ export class Subscription {
    */
   *#heedNotice({ type, data }, position) {
     if (data?.truncated && ['position', 'replay_complete'].includes(type)) this.#noteTruncation();
-    // The ids that follow may belong to other events.
+    // After these notices, the ids that were seen may be used again for other events.
     if (data?.reason === 'unknown_position' || type === 'state_resync_required')
       this.#seen?.forgetUpTo(Infinity);
     if (type === 'gap') {
@@ -637,8 +657,8 @@ export class Subscription {
   }
 
   /**
-   * The position stays before a gap until its values are complete, so that a new stream repeats
-   * them.
+   * Moves the position from which the subscription resumes. It stays before a gap until the values
+   * after that gap are complete, so that a new connection repeats them.
    * @param {string} [position]
    */
   #advance(position) {
@@ -690,16 +710,20 @@ export class Subscription {
 
 // --- Pages ---------------------------------------------------------------------------------------
 
-/** A web worker has no document, and other runtimes have none of these. */
+/** The globals of a page. A web worker has no `document`, and other runtimes have none of them. */
 const page = /** @type {import('./stream-types.js').Page} */ (/** @type {unknown} */ (globalThis));
 
 /**
- * By the URL without its parameters, so that a new subscription knows what earlier ones have seen.
+ * The endpoints by URL without its parameters. They are shared, so that a new subscription knows
+ * whether an earlier one has reached headwayd.
  * @type {Map<string, Endpoint>}
  */
 const endpoints = new Map();
 
-/** What a browser allows for each origin over HTTP/1.1. Further requests wait without an error. */
+/**
+ * The connections that a browser allows for each origin over HTTP/1.1. Further requests wait
+ * without an error.
+ */
 const CONNECTIONS_MAX = 6;
 const UNANSWERED_MS = 5000;
 /**
@@ -722,8 +746,8 @@ function warnOfLimit(origin) {
 }
 
 /**
- * It watches the signal itself, because the fetch() of Node.js 18 in Debian 12 forgets it at a
- * garbage collection.
+ * A Connection that uses fetch(). It listens to its abort signal itself, because the fetch() of
+ * Node.js 18 in Debian 12 forgets the signal at a garbage collection.
  * @implements {Connection}
  */
 class FetchConnection {
@@ -773,7 +797,7 @@ class FetchConnection {
     return text;
   }
 
-  /** Not every browser can iterate over a ReadableStream. */
+  /** Uses a reader, because not every browser can iterate over a ReadableStream. */
   async *pieces() {
     const reader = (await this.#answer).body?.getReader();
     const decoder = new TextDecoder();
@@ -807,8 +831,9 @@ class FetchConnection {
 }
 
 /**
- * Connects with a valid ticket, and only while the page is shown. A browser keeps the connections
- * of a page that was left, and has only six for each server.
+ * The Source of a subscription in a page. It connects with a valid ticket, and disconnects when the
+ * user leaves the page. A browser would keep the connections of a page that was left, and has only
+ * six for each server.
  * @implements {Source}
  */
 class PageSource {
@@ -841,7 +866,7 @@ class PageSource {
     this.#hasPosition = url.searchParams.has('after');
   }
 
-  /** A hidden tab first needs a position, or it would skip the events of its pause. */
+  /** A hidden tab pauses only once it has a position, or it would miss the events of its pause. */
   get #isPaused() {
     return this.#isLeft || (this.#pausesWhenHidden && this.#hasPosition && page.document?.hidden);
   }
@@ -886,7 +911,7 @@ class PageSource {
     if (this.#needsTicket) await this.#obtainTicket(signal);
     while (this.#isPaused) await this.#waitForChange(signal);
     signal.throwIfAborted();
-    // The header Last-Event-ID would need a CORS preflight.
+    // The position goes into the URL, because the header Last-Event-ID would need a CORS preflight.
     if (position !== undefined) {
       this.#url.searchParams.set('after', position);
       for (const name of ['last', 'since']) this.#url.searchParams.delete(name);
@@ -896,7 +921,8 @@ class PageSource {
   }
 
   /**
-   * A function that has worked before may fail only because its server is restarting.
+   * Gets a ticket. A renewal is retried, because a ticket function that has worked before may be
+   * failing only while its server restarts. The first ticket gets a single attempt.
    * @param {AbortSignal} signal
    */
   async #obtainTicket(signal) {
@@ -946,7 +972,8 @@ class PageSource {
     const hasExpired = error instanceof HeadwayError && error.details.reason === 'expired';
     const isRefused = hasExpired || (error instanceof HeadwayError && error.status === 401);
     const mayRenew = typeof this.#ticket === 'function' && !this.#wasRefused;
-    // A new ticket can expire during an outage, so any other failure starts the count again.
+    // Two refusals in a row are final. A new ticket can expire during an outage, however, so any
+    // other failure in between allows another renewal.
     this.#wasRefused = isRefused;
     if (!isRefused) return this.#isInterrupted;
     if (hasExpired && !mayRenew)
@@ -964,7 +991,7 @@ function parseUrl(url) {
     if (isText && /^https?:$/.test(parsed.protocol) && !parsed.username && !parsed.password)
       return parsed;
   } catch {
-    // The message of this error could contain a ticket.
+    // This error is not passed on, because its message could contain a ticket.
   }
   throw new HeadwayError('invalid_option', 'expected an HTTP URL such as /bus/NAME/events');
 }

@@ -68,19 +68,23 @@ import type {
 import { Worker } from './worker.js';
 
 const CLOSING_ATTEMPTS = 25;
-/** Below the timeout of common proxies. */
+/** The duration of one long poll, which is below the timeout of common proxies. */
 const POLL_MS = 20_000;
 const POLL_SLACK_MS = 5000;
 /** The longest poll of any route. */
 const ANY_POLL_MS = 60_000;
-/** How much of the epoch a position has. */
+/** The number of characters of the epoch that a position includes. */
 const EPOCH_CHARACTERS = 8;
 const PAGE_MAX = 1000;
-/** In one URL; proxies commonly accept 8 KiB. */
+/** The most job ids in one URL. Proxies commonly accept 8 KiB. */
 const IDS_MAX = 300;
 const LONG_POLL = /^\/presences\/|\/take(\?|$)|[?&]wait=/;
 
-/** A time that has passed is still in effect if its occurrences fall on the same times. */
+/**
+ * Whether an existing recurring event has kept its time instead of the requested `at`. `dueMs` is
+ * the due time that headwayd has answered. An `at` in the past counts as honored if `dueMs` is a
+ * whole number of periods after it.
+ */
 function hasKeptItsTime(
   { at, everyMs }: { at?: number; everyMs?: number },
   dueMs: number,
@@ -120,12 +124,15 @@ function printWarning(message: string, cause?: unknown): void {
 export class Client {
   readonly #transport: Transport;
   readonly #retryMs: number;
-  /** `Promise.all()` over thousands of calls would otherwise open a connection for each. */
+  /**
+   * Limits the concurrent calls, because `Promise.all()` over thousands of calls would otherwise
+   * open a connection for each.
+   */
   readonly #calls = new Semaphore(POOL_SIZE);
   /** Long polls have connections of their own, so that they cannot hold up a publish. */
   readonly #polls = new Semaphore(POOL_SIZE);
   readonly #warn: Warn;
-  /** Those of which `schedule()` has warned. */
+  /** The buses in memory about which `schedule()` has already warned. */
   readonly #volatileBuses = new Set<string>();
 
   constructor(options: ClientOptions = {}) {
@@ -271,7 +278,7 @@ export class Client {
       this.#warn(
         `the recurring event "${key}" is unchanged and keeps its time; to move it, call cancelScheduled() first`,
       );
-    // After a lost answer, the earlier event may be this one.
+    // After a repeated request, the duplicate may be this call's own event, whose answer was lost.
     if (answer.duplicate && attempts === 1 && !recurs && !options.replace)
       this.#warn(
         `nothing was scheduled, because key "${key}" was already used for this event; to schedule it anyway, pass replace: true`,
@@ -338,7 +345,7 @@ export class Client {
     const { limit = Infinity, ...selection } = checkOptions(options, arguments);
     const stream = this.#stream(bus, selection, { follows: false, tracksValues: false });
     checkRange('limit', limit, 1);
-    // A stream would take a missing bus for an empty one.
+    // This request fails if the bus is missing, which a stream would treat as an empty bus.
     const start = await this.#json('GET', `${busPath(bus)}/log`, {
       query: { before: 1, topic: selection.topics },
       signal: selection.signal,
@@ -352,7 +359,7 @@ export class Client {
     const wantsAll = String(after) === '0' && last === undefined && since === undefined;
     const truncated = stream.isTruncated || (wantsAll && start.truncated === true);
     if (events[0] !== undefined) events[0].truncated = truncated;
-    // It is not enumerable, so that the list still equals a plain array.
+    // The property is not enumerable, so that the list still equals a plain array.
     return Object.defineProperty(events, 'truncated', { value: truncated }) as History<T>;
   }
 
@@ -534,7 +541,8 @@ export class Client {
 
   #call(request: Request, effect: RetryPolicy['effect']): Promise<Data> {
     request.isUnrepeatable = effect === 'once';
-    // A program that polls with request() decides itself how many polls it has.
+    // A long poll through request() takes no slot, because the program itself decides how many such
+    // polls it runs.
     const attempt = () =>
       LONG_POLL.test(request.path)
         ? this.#transport.send(request)
@@ -563,8 +571,9 @@ export class Client {
   }
 
   /**
-   * A refusal is left to the publish, which needs less permission, and whose answer tells if the
-   * bus is in memory.
+   * Creates the bus as a durable one if it is missing. A refusal is ignored, because the publish
+   * that follows needs fewer permissions and may still succeed. The answer to that publish says
+   * whether the bus is in memory.
    */
   async #ensureDurable(bus: string, signal?: AbortSignal): Promise<void> {
     try {
@@ -576,7 +585,10 @@ export class Client {
     }
   }
 
-  /** A bus that has just been closed keeps its name for a moment. */
+  /**
+   * Creates a durable bus, and leaves it to the caller's publish to report a failure. A bus that
+   * has just been closed keeps its name for a moment, so the error `closed` is retried.
+   */
   async #createDurable(bus: string, signal?: AbortSignal): Promise<void> {
     const put = (body: BusOptions) =>
       this.#send(this.#calls, {
@@ -633,7 +645,8 @@ export class Client {
         });
       };
       if (!this.#polls.isFull) return ask(this.#polls, Math.ceil(Math.min(leftMs(), POLL_MS)));
-      // Waiting for a free connection could take as long as the jobs of other calls.
+      // All connections for polls are busy, and waiting for one could take as long as the jobs of
+      // other calls. So pause, and then ask without waiting.
       await sleep(Math.min(backoff.nextMs(), leftMs()), signal);
       return ask(this.#calls, 0);
     };

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
-// Turns arguments into paths and members. Anything that would change its meaning on the way is
-// refused.
+// Converts arguments to the paths, query parameters and JSON members of requests. An argument whose
+// meaning would change in that conversion is refused.
 import { checkList } from './browser.js';
 import { HeadwayError } from './errors.js';
 import type { Event, Query } from './types.js';
@@ -37,7 +37,7 @@ export function checkData<E extends { topic: unknown; data: unknown; priority?: 
       'invalid_json',
       `the data of an event must be a JSON value, not ${typeof event?.data}; use null for none`,
     );
-  // An older headwayd does not know the member.
+  // The default priority is left out, because an older headwayd does not know this member.
   return event.priority === 0 || event.priority === null
     ? { ...event, priority: undefined }
     : event;
@@ -52,7 +52,7 @@ export function joinList(name: string, list: readonly string[] | undefined): str
   return list?.join(',');
 }
 
-/** An object such as a URL or the id of a database has a text of its own. */
+/** Whether String() gives a meaningful text for `value`, as it does for a URL or a database id. */
 function hasText(value: unknown): boolean {
   if (typeof value === 'object')
     return (
@@ -81,7 +81,10 @@ export function withQuery(path: string, query: Query = {}): string {
   return path;
 }
 
-/** A number that is a plausible time in seconds would be read as one in 1970. */
+/**
+ * Converts a Date to milliseconds. A number that looks like a time in seconds is refused, because
+ * it would be read as a time in 1970.
+ */
 export function toEpochMs<T>(name: string, time: Date | T): number | T {
   if (typeof time === 'number' && time >= 1e9 && time < 1e11)
     throw new HeadwayError(
@@ -97,7 +100,7 @@ export function formatTime(
   name: string,
   time: Date | string | number | undefined,
 ): string | undefined {
-  // A small number is meant as a duration.
+  // A small number is refused, because it is probably meant as a duration.
   if (typeof time === 'number' && !(time >= 1e9))
     throw new HeadwayError(
       'invalid_option',
@@ -107,12 +110,12 @@ export function formatTime(
   return typeof ms === 'number' ? `@${(ms / 1000).toFixed(3)}` : ms;
 }
 
-/** An object from pairs of a name and JSON text. */
+/** Builds the JSON text of an object from pairs of a name and a JSON text. */
 export function joinMembers(members: (readonly [string, string])[]): string {
   return `{${members.map(([name, json]) => `${JSON.stringify(name)}:${json}`).join(',')}}`;
 }
 
-/** headwayd omits a topic that equals the type. */
+/** Fills in the topic, which headwayd omits if it equals the type. */
 export function completeEvent<E extends Pick<Event, 'topic' | 'type'>>(event: E): E {
   event.topic ??= event.type;
   return event;

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
+// The error classes of the package, and the checks of options that all methods share.
 import { hasCode, HeadwayError } from './browser.js';
 import type { JobInfo, JobState } from './types.js';
 
@@ -76,8 +77,8 @@ export class Postpone extends Error {
   }
 }
 
-// A program can load both the ES module and the CommonJS copy, and `instanceof` must not depend on
-// which it has.
+// A program can load both the ES module and the CommonJS copy of this package. Each class gets a
+// global symbol as its brand, so that `instanceof` also accepts the errors of the other copy.
 for (const [name, kind] of Object.entries({
   HeadwayError,
   JobFailed,
@@ -96,7 +97,7 @@ for (const [name, kind] of Object.entries({
   });
 }
 
-/** Options that people try, with what they need instead. */
+/** Option names that users are likely to guess, each with the option that the error recommends. */
 const GUESSES = new Map(
   Object.entries({
     timeout:
@@ -135,14 +136,17 @@ function holdsNoOption(value: unknown): boolean {
 }
 
 /**
- * @internal Destructuring would accept a number or a string, and find no option in it. A method
- * that is correct without its options passes `all` its arguments, and then only warns.
+ * @internal Returns `options` after checking that it is an object of options. Destructuring alone
+ * would accept a number or a string, and silently find no option in it.
+ *
+ * A method that also works without its options passes its `arguments` as `all`. A value that cannot
+ * hold any option, such as a number, then only causes a warning.
  */
 export function checkOptions<O>(options: O, all: ArrayLike<unknown> = []): O {
   // As the callback of map() or forEach(), a method gets an index and the array as the last of all
   // its arguments.
   if (typeof options === 'number' && Array.isArray(all[all.length - 1])) return {} as O;
-  // Such as the result of `isUrgent && { key }`.
+  // A falsy value means no options, so that a caller can write `isUrgent && { key }`.
   if ((!options && options !== null) || (Array.isArray(options) && options.length === 0))
     return {} as O;
   if (options instanceof AbortSignal) return { signal: options } as O;
@@ -183,7 +187,10 @@ export function checkOptions<O>(options: O, all: ArrayLike<unknown> = []): O {
   return options;
 }
 
-/** @internal Options that are not passed on to headwayd would otherwise be misspelled unnoticed. */
+/**
+ * @internal Throws if `rest` has any option. It is for options that are not passed on to headwayd,
+ * in which a misspelled name would otherwise go unnoticed.
+ */
 export function refuseUnknown(rest: object, advice?: string): void {
   const [name] = Object.keys(rest);
   if (name !== undefined)

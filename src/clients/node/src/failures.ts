@@ -1,17 +1,19 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
-// What a value that a handler has thrown means for its job. Anything can be thrown.
+// Classifies and describes what a handler has thrown, which can be any value and not only an Error.
 import { constants } from 'node:os';
 import { inspect, types } from 'node:util';
 
 import { PermanentFailure, Postpone, Retry } from './errors.js';
 
-/** headwayd keeps 4096 bytes. */
+/** headwayd keeps only 4096 bytes of a reason. */
 const REASON_CHARACTERS_MAX = 4096;
-/** More would not fit into a reason. */
+/** The most causes that are followed. More would not fit into a reason. */
 const CAUSES_MAX = 256;
-/** Of one AggregateError, so that there is room for their causes. */
+/**
+ * The most members that are taken from one AggregateError, so that there is room for their causes.
+ */
 const MEMBERS_MAX = 64;
-/** Of the message in a stack, so that there is room for the frames. */
+/** The longest message in a stack trace, so that there is room for the frames. */
 const MESSAGE_CHARACTERS_MAX = 400;
 const STOP_SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 
@@ -47,7 +49,10 @@ function describeOne(value: unknown): string {
   return isError(value) || typeof value === 'string' ? String(value) : inspect(value);
 }
 
-/** The result is also well-formed text without NUL, as headwayd requires. */
+/**
+ * Cuts the middle out of a long `text`, and replaces the NUL characters and lone surrogates that
+ * headwayd does not accept.
+ */
 function shorten(text: string, length: number): string {
   const short =
     text.length > length ? `${text.slice(0, length / 2)}…${text.slice(1 - length / 2)}` : text;
@@ -61,7 +66,7 @@ export function describe(thrown: unknown): string {
     const members = new Set(causes.flatMap(membersOf));
     for (const cause of causes) {
       const part = describeOne(cause);
-      // Many errors quote the message of their cause.
+      // A cause is skipped if the text has it already, because many errors quote their cause.
       if (members.has(cause) || !text.includes(part.replace(/^\w*Error: /, '')) || text === '')
         text += text === '' ? part : `; caused by ${part}`;
     }
@@ -71,7 +76,7 @@ export function describe(thrown: unknown): string {
   return shorten(text, REASON_CHARACTERS_MAX);
 }
 
-/** Without the frames of the worker, which has called the handler. */
+/** Returns the stack of one error, without the frames of the worker that has called the handler. */
 function stackOfOne({ stack }: Error): string[] {
   const text =
     typeof stack === 'string' ? stack.replace(/\n +at (async )?Attempt\.run [^]*/, '') : '';
@@ -96,8 +101,11 @@ export function stackOf(thrown: unknown): string | undefined {
 }
 
 /**
- * Whether `signal` has aborted an operation of the handler. fetch() throws the reason itself, but
- * so does a handler that passes its own error to abort(). Another AbortError may come from a
+ * Whether `thrown` shows that `signal` has aborted an operation of the handler.
+ *
+ * fetch() throws the signal's reason itself, but so does a handler that passes its own error to
+ * abort() and then throws it. A reason that is an ordinary Error therefore counts only together
+ * with an AbortError. An AbortError without the reason does not count, because it may come from a
  * timeout.
  */
 export function tellsOfAbort(thrown: unknown, signal: AbortSignal): boolean {
@@ -116,8 +124,8 @@ export function tellsOfAbort(thrown: unknown, signal: AbortSignal): boolean {
 }
 
 /**
- * Whether a program that the handler has started was ended by a signal that may be on its way to
- * the worker too.
+ * Whether `thrown` suggests that a stop signal has ended a child process of the handler. The same
+ * signal may be on its way to the worker too.
  */
 export function tellsOfStopSignal(thrown: unknown): boolean {
   try {

@@ -9,7 +9,10 @@ import { HeadwayError } from './errors.js';
 import { FRESH_MS, type Poll, SILENCE_MS, type Transport } from './transport.js';
 import type { Data } from './types.js';
 
-/** The main module of undici would replace the dispatcher of the program's own `fetch()`. */
+/**
+ * Only this part of undici is imported, because its main module would replace the dispatcher of the
+ * program's own `fetch()`.
+ */
 const MODULE = 'undici/lib/dispatcher/client.js';
 /** The number of consecutive quick takes after which undici is loaded. */
 const STREAK_MIN = 200;
@@ -33,7 +36,10 @@ export class FastConnection implements Poll {
     this.#transport = transport;
   }
 
-  /** `isFull`: the take got as many jobs as it asked for. */
+  /**
+   * Counts the consecutive quick takes, and loads undici after enough of them. `isFull` says that
+   * the take got as many jobs as it asked for.
+   */
   noteAnswer(isFull: boolean): void {
     const now = performance.now();
     this.#streak = !isFull ? 0 : now - this.#answeredAt < FRESH_MS ? this.#streak + 1 : 1;
@@ -49,8 +55,8 @@ export class FastConnection implements Poll {
   }
 
   /**
-   * Whether the next take should use it. Such a take must not wait for jobs, because it cannot hang
-   * up.
+   * Whether the next take should use this connection. Such a take must not wait for jobs, because
+   * hangUp() cannot end it.
    */
   get isDue(): boolean {
     return (
@@ -60,7 +66,10 @@ export class FastConnection implements Poll {
     );
   }
 
-  /** undici does not document `MODULE`. If that is not as expected, node:http takes over. */
+  /**
+   * Sends a request with undici. `MODULE` is not a documented interface, so if it behaves
+   * unexpectedly, node:http takes over for good.
+   */
   async post(path: string, body: string): Promise<Data> {
     try {
       return await this.#dispatch(path, body);
@@ -125,7 +134,8 @@ export class FastConnection implements Poll {
               fail(error);
             }
           },
-          // The next take uses node:http, which tells a lasting failure from a passing one.
+          // The error counts as temporary. The next take uses node:http, whose errors show whether
+          // the failure is permanent.
           onError: (cause: Error) =>
             fail(
               new HeadwayError(

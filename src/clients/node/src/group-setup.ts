@@ -13,7 +13,10 @@ export const QUEUE: BusOptions = {
   keepBytes: 128 << 20,
 };
 
-/** Also serves a headwayd before 0.4, which does not know the storage `persistent`. */
+/**
+ * Creates a bus through `put`. headwayd before 0.4 does not know the storage `persistent`, so the
+ * request is repeated with `durable` if that storage is refused.
+ */
 export async function putBus(
   options: BusOptions,
   put: (body: BusOptions) => Promise<BusInfo>,
@@ -74,7 +77,9 @@ export async function setUpGroup(
         .catch(tolerate('bus_exists', 'not_authorized'));
       await putGroup().catch(async (error) => {
         tolerate('not_authorized')(error);
-        // Either the group is missing, or it has just appeared, or the refusal stands.
+        // A worker that may not create the group can still join it. If the group is missing, the
+        // GET fails, and the worker waits. Otherwise the group may have just appeared, so the
+        // second PUT shows whether the refusal stands.
         await send('GET', groupPath(bus, group));
         await putGroup();
       });
@@ -90,7 +95,8 @@ export async function setUpGroup(
       let warning;
       if (hasCode(error, 'session_not_found', 'closed')) {
         warning = `bus "${bus}" does not exist; waiting for it`;
-        // All events of that bus are in the future, including the one that creates it.
+        // All events of that bus will be newer than the worker, including the one that creates the
+        // bus, so `from: 'now'` must not skip any.
         options = { ...options, from: undefined };
       } else if (hasCode(error, 'no_such_group')) {
         warning = `bus "${bus}" has no group "${group}", and this worker may not create it; waiting for it`;

@@ -10,7 +10,10 @@ import type { Event, Handler, Job, Warn } from './types.js';
 
 const RESULT_BYTES_MAX = 64 * 1024;
 export const PROGRESS_BYTES_MAX = 1024;
-/** How long a failure waits for the stop signal that has ended a program of the handler. */
+/**
+ * When a stop signal has ended a child process of the handler, the worker waits this long for the
+ * same signal before it counts the attempt as failed.
+ */
 const SIGNAL_GRACE_MS = 250;
 
 export interface TakenJob {
@@ -26,7 +29,7 @@ export interface Workplace {
   warn: Warn;
   /** Aborted when the worker is asked to stop. */
   stopRequest: AbortSignal;
-  /** The option of work(). */
+  /** The option `signal` of work(). */
   signal?: AbortSignal;
 }
 
@@ -34,13 +37,13 @@ export interface Workplace {
 export class Attempt {
   readonly receipt: string;
   readonly id: number;
-  /** JSON text. */
+  /** The latest progress, as JSON text. */
   progress?: string;
   /** Runs from the interruption until the handler ends or is abandoned. */
   overdueTimer?: NodeJS.Timeout;
   readonly #job: Job;
   readonly #workplace: Workplace;
-  /** Made on first use, because it costs more than the rest of a short job. */
+  /** Created on first use, because an AbortController costs more than the rest of a short job. */
   #controller?: AbortController;
 
   constructor({ receipt, attempt, event }: TakenJob, workplace: Workplace) {
@@ -103,7 +106,8 @@ export class Attempt {
     const { id, attempt } = this.#job;
     const { warn, stopRequest, signal } = this.#workplace;
     const reason = describe(error);
-    // The work is done, and another attempt would repeat it only to get the same result.
+    // If the handler has returned, its result could not be encoded. The job is not retried, because
+    // another attempt would repeat the work only to get the same result.
     if (hasReturned || error instanceof PermanentFailure) {
       warn(`job ${id} failed and will not be retried: ${reason}`, error);
       return { reason, stack: stackOf(error), retry: false };
@@ -113,11 +117,13 @@ export class Attempt {
       return { release: true };
     }
     if (error instanceof Postpone) return { reason, release: true, delayMs: error.delayMs };
-    // The signal that stops the worker may have ended a program of the handler too.
+    // A job that fails during a stop keeps its attempt, because the signal that stops the worker
+    // may have ended a child process of the handler too.
     if (!isDeliberate(error)) {
       await (tellsOfStopSignal(error) ? sleep(SIGNAL_GRACE_MS, stopRequest) : pollEvents());
-      // A handler can abort the option itself, and a job whose every failure was then excused would
-      // never leave the queue.
+      // With the option `signal`, this holds only for failures that the stop has caused. A handler
+      // can abort that signal itself, and if every failure were then excused, its job would never
+      // leave the queue.
       if (
         stopRequest.aborted &&
         (!signal || tellsOfAbort(error, signal) || tellsOfStopSignal(error))

@@ -8,11 +8,11 @@ import { parseAnswer } from './browser.js';
 import { HeadwayError } from './errors.js';
 import type { Data, Warn } from './types.js';
 
-/** headwayd parses 128 levels, and a request puts two around a result or a progress. */
+/** headwayd parses 128 levels of nesting, and a request adds two around a result or a progress. */
 const VALUE_DEPTH_MAX = 126;
 /**
- * Before version 21, Node.js can neither read nor write the digits of a number, so a BigInt passes
- * as a string with this prefix.
+ * Before version 21, Node.js gives no access to the digits of a number in JSON, so a BigInt passes
+ * through JSON.parse() and JSON.stringify() as a string with this prefix.
  */
 const MARK = `bigint:${randomUUID()}:`;
 const MARKED = new RegExp(`"${MARK}(-?\\d+)"`, 'g');
@@ -35,8 +35,8 @@ function hasGetters(prototype: object | null): boolean {
 }
 
 /**
- * Whether the content of an object is not in the enumerable properties, which are all that JSON
- * has.
+ * Whether an object keeps its content outside its enumerable properties, where JSON.stringify()
+ * does not see it.
  */
 function hidesContent(value: object): boolean {
   const prototype = Object.getPrototypeOf(value);
@@ -57,7 +57,10 @@ function isError(value: unknown): value is Error {
   return value instanceof Error || types.isNativeError(value);
 }
 
-/** `value` is what `toJSON()` has made of `original`. */
+/**
+ * Describes what JSON would lose of `value`, if anything. `value` is what `toJSON()` has made of
+ * `original`.
+ */
 function findLoss(original: unknown, value: unknown): string | undefined {
   if (isError(value)) {
     const hidden = ['cause', 'errors'].find(
@@ -84,7 +87,7 @@ function isDeeperThan(levels: number, value: unknown): boolean {
   );
 }
 
-/** The conversions of one client. */
+/** Converts to and from JSON for one client, and remembers which warnings it has given. */
 export class Codec {
   readonly #hasBigInt: boolean;
   readonly #warn: Warn;
@@ -97,8 +100,8 @@ export class Codec {
   }
 
   /**
-   * An Error becomes its own members with its name and message. A part that loses its content is
-   * described to `onLoss`.
+   * Returns `value` as JSON text. An Error becomes an object with its own members, its name and its
+   * message. If a part of `value` loses its content in JSON, `onLoss` gets a description of it.
    */
   encode(
     what: string,
@@ -142,8 +145,8 @@ export class Codec {
   }
 
   /**
-   * Results and progress share a request with those of other jobs, which headwayd would refuse as a
-   * whole.
+   * Like encode(), but also checks headwayd's limits on size and nesting. A result or a progress
+   * shares its request with those of other jobs, and headwayd would refuse that request as a whole.
    */
   encodeLimited(
     what: string,

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
+// Reports the events that a publisher has failed to publish, through `onError` or a warning.
 import type { Destination } from './batch.js';
 import type { HeadwayError } from './errors.js';
 import { DEPTH_MAX, report } from './reports.js';
@@ -6,7 +7,7 @@ import type { PublisherOptions } from './types.js';
 
 const WARNING_INTERVAL_MS = 10_000;
 
-/** Those that hold back a warning, which an exit must not swallow. */
+/** The instances that are holding back a warning, which still has to be given at exit. */
 const pending = new Set<Losses>();
 
 export function warnOfAllLosses(): void {
@@ -27,7 +28,10 @@ export class Losses {
     this.#onError = onError;
   }
 
-  /** Of one event. The program's code runs a moment later, when the whole batch is settled. */
+  /**
+   * Reports the failure of one event. `isAwaited` says that a flush will throw the error, so no
+   * warning is needed. The program's code runs in a microtask, after the whole batch is settled.
+   */
   add(error: HeadwayError, isAwaited: boolean, depth: number): void {
     const onError = this.#onError;
     if (onError && depth < DEPTH_MAX) {
@@ -46,7 +50,7 @@ export class Losses {
     this.#isQuiet = true;
   }
 
-  /** A flush is about to throw the error. */
+  /** Drops the pending warning, because a flush is about to throw the error. */
   forget(): void {
     this.#count = 0;
     pending.delete(this);

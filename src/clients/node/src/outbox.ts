@@ -9,7 +9,7 @@ const BATCH_RECEIPTS_MAX = 1024;
 
 export interface Outcome {
   receipt: string;
-  /** JSON text. */
+  /** The result of the handler, as JSON text. */
   result?: string;
   /** Absent for an acknowledgment. */
   nack?: { reason?: string; stack?: string; retry?: false; delayMs?: number; release?: true };
@@ -37,7 +37,10 @@ export class Outbox {
   /** The receipts whose leases are still needed, also while a request carries their outcomes. */
   readonly leased = new Set<string>();
   #outcomes: Outcome[] = [];
-  /** Postponed jobs that an older headwayd has refused, with the times at which to release them. */
+  /**
+   * An older headwayd cannot postpone a job, so the worker keeps the lease and releases the job
+   * when it is due. This maps the receipts of such jobs to their due times.
+   */
   readonly #held = new Map<string, number>();
 
   get size(): number {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
+// Implements pipe() of a publisher, which publishes the items of an iterable or a stream.
 import { Readable } from 'node:stream';
 import type { ReadableStream } from 'node:stream/web';
 
@@ -14,7 +15,10 @@ interface Items {
   return?(): unknown;
 }
 
-/** The iterator of a stream would close it only when the next item has arrived. */
+/**
+ * Returns an iterator over `source` whose return() closes a stream at once. A stream's own iterator
+ * would close it only when the next item has arrived.
+ */
 function iterate(source: Data): Items {
   if (typeof source?.getReader === 'function') {
     const reader = (source as ReadableStream).getReader();
@@ -34,7 +38,7 @@ function iterate(source: Data): Items {
 export interface PipeSetup {
   /** Returns a promise if the event waits for room. */
   send(data: unknown): Promise<void> | undefined;
-  /** Asks that what was sent so far leaves without a pause. */
+  /** Asks for the events so far to be sent without waiting for the interval between batches. */
   hurry(): void;
   /** Throws if no further item may be sent. */
   checkOpen(): void;
@@ -42,7 +46,7 @@ export interface PipeSetup {
   signal?: AbortSignal;
 }
 
-/** One call of `pipe()`: reads the items, joins strings, and counts the open outcomes. */
+/** One call of `pipe()`. It reads the items, joins strings, and counts its unsettled events. */
 export class Pipe implements Owner {
   readonly topic: string;
   hasFailed = false;
@@ -77,11 +81,15 @@ export class Pipe implements Owner {
     }
   }
 
-  /** As in a loop, an error of closing does not replace the one that has caused it. */
+  /**
+   * Closes the iterable unless it has ended. As in a `for` loop, an error from closing is ignored,
+   * so that it does not replace the error that has ended the pipe.
+   */
   async closeSource(): Promise<void> {
     if (this.#source === 'ended') return;
     const closing = (async () => this.#items.return?.())().catch(() => {});
-    // A generator that is waiting closes only at its next yield, which may never come.
+    // Closing is not awaited during a read, because a waiting generator closes only at its next
+    // yield, which may never come.
     if (this.#source === 'idle') await closing;
   }
 

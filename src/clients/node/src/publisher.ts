@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
-// A publisher has one request in progress. What is sent meanwhile forms the next batch, so batches
-// grow with the load, and a single event waits for nothing.
+// The publisher that Client.publisher() returns. It has at most one request in progress. What is
+// sent meanwhile forms the next batch, so batches grow with the load, and a single event is sent
+// without delay.
 import { Batch, type Destination } from './batch.js';
 import { checkData, TIMING } from './encoding.js';
 import { checkOptions, checkRange, HeadwayError, refuseUnknown } from './errors.js';
@@ -12,8 +13,9 @@ import { type Entry, isWanted, SendBuffer } from './send-buffer.js';
 import type { EventOptions, PipeOptions, Publisher, PublisherOptions } from './types.js';
 
 /**
- * Between the starts of two batches that no call waits for. Each batch costs a sync and a key, and
- * at this pace the keys of ten minutes stay below the 65 536 that a bus keeps.
+ * The time between the starts of two batches that no call waits for. Each batch costs a disk sync
+ * and an idempotency key, and at this pace the keys of ten minutes stay below the 65 536 that a bus
+ * keeps.
  */
 const BATCH_INTERVAL_MS = 10;
 const FOREIGN_OPTIONS = ['key', ...TIMING, 'timeZone', 'replace', 'signal'];
@@ -25,12 +27,12 @@ interface Flush {
   finish?: () => void;
 }
 
-/** One for each publisher that would leave events unsent if the process exited now. */
+/** A function that warns of unsent events, for each publisher that may have some. */
 const exitChecks = new Set<() => void>();
 let isExitWatched = false;
 
 function warnAtExit(): void {
-  // A warning can add a publisher.
+  // The set is copied, because a warning can publish and so add to it.
   for (const check of [...exitChecks]) check();
   warnOfAllLosses();
 }
@@ -55,7 +57,7 @@ export class BatchingPublisher implements Publisher {
   readonly #flushes = new Set<Flush>();
   #nextFlush: Flush = { serial: Infinity };
   #serial = 0;
-  /** The events up to this one do not wait for the end of the interval. */
+  /** The events up to this serial number are sent without waiting for BATCH_INTERVAL_MS. */
   #urgentSerial = 0;
   #nextBatchAt = 0;
   #endPause = () => {};
@@ -128,7 +130,10 @@ export class BatchingPublisher implements Publisher {
     return this.#to.transport.codec.encode('the event', checkData({ ...options, topic, data }));
   }
 
-  /** A string needs none of the checks of the codec, which cost more than the rest of a send. */
+  /**
+   * Returns a function that encodes the items of a pipe. Strings bypass the codec, because they
+   * need none of its checks, which cost more than the rest of a send.
+   */
   #createEncoder(topic: string, options: EventOptions): (data: unknown) => string {
     const { data: empty, ...members } = checkData({ ...options, topic, data: '' });
     const head = this.#encode(topic, empty, members).slice(0, -'""}'.length);
@@ -173,7 +178,7 @@ export class BatchingPublisher implements Publisher {
     this.#updateExitCheck();
     while (this.#buffer.oldest !== undefined) {
       if (this.#buffer.oldest.serial > this.#urgentSerial) await this.#pause();
-      // The events of this turn of the event loop share the request.
+      // Wait for one turn of the event loop, so that the events of this turn share the request.
       await pollEvents();
       this.#nextBatchAt = performance.now() + BATCH_INTERVAL_MS;
       const batch = new Batch(this.#to, this.#buffer.peekBatch());
@@ -183,7 +188,7 @@ export class BatchingPublisher implements Publisher {
     this.#updateExitCheck();
   }
 
-  /** `batch` has the oldest events of the buffer. */
+  /** Records the outcome of `batch`, which must be the oldest events of the buffer. */
   #settle(batch: Entry[], error?: HeadwayError): void {
     if (error === undefined) {
       for (const { owner, report } of batch) {
@@ -201,7 +206,8 @@ export class BatchingPublisher implements Publisher {
 
   #fail(batch: Entry[], error: HeadwayError): void {
     if (error instanceof HeadwayError) {
-      // The caller does not know the batches, so a place in one means nothing to it.
+      // The caller does not know how events were batched, so an index in a batch means nothing to
+      // it.
       delete error.details.index;
       if (batch.length === 1) error.details.topic = batch[0]?.topic;
     }

@@ -8,14 +8,14 @@ import { askedMs, Backoff, HeadwayError, isTransient, sleep } from './browser.js
 export { Backoff, isTransient, sleep, TIMER_MAX_MS } from './browser.js';
 
 /**
- * The fake timers of a test replace it, both in the module and as a global, and calls must not wait
- * for them.
+ * The real setImmediate() is saved here, because a test's fake timers replace it both in the module
+ * and as a global, and calls of the client must not wait for fake timers.
  */
 const { setImmediate } = timers;
 
 /**
- * Returns when the event loop has looked for input and signals. The first immediate can come before
- * that.
+ * Returns when the event loop has polled for input and signals. That takes two immediates, because
+ * the first can run before the poll.
  */
 export function pollEvents(): Promise<void> {
   return new Promise((resolve) => setImmediate(() => setImmediate(resolve)));

@@ -3,7 +3,7 @@
 import http from 'node:http';
 import net from 'node:net';
 
-/** EAGAIN means that the backlog of the listener is full. */
+/** Tries to connect to `path`. EAGAIN means a listener whose backlog is full. */
 function isListening(path: string): Promise<boolean> {
   return new Promise((resolve) => {
     const probe = net.connect({ path }, () => {
@@ -14,7 +14,10 @@ function isListening(path: string): Promise<boolean> {
   });
 }
 
-/** Keeps the first of `paths` that answers, because another would lead to other buses. */
+/**
+ * Returns an agent that uses the first of `paths` that accepts a connection. It keeps that choice
+ * for good, because another socket would lead to another headwayd with other buses.
+ */
 export function createSearchingAgent(
   options: http.AgentOptions,
   paths: [string, ...string[]],

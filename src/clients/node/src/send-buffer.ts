@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
+// The bounded queue in which a publisher keeps its events until they are published or have failed.
 import type { Report } from './reports.js';
 const BUFFER_EVENTS_MAX = 8192;
 const BUFFER_BYTES_MAX = 4 << 20;
@@ -7,18 +8,18 @@ const BATCH_BYTES_MAX = 1 << 20;
 
 /** The pipe that an event comes from. */
 export interface Owner {
-  /** Its events are no longer wanted. */
+  /** Once this is true, the pipe's events are no longer sent. */
   readonly hasFailed: boolean;
   settle(error?: unknown): void;
 }
 
 export interface Entry {
-  /** Counts the events of a publisher. */
+  /** The number of the event within its publisher, counted from 1. */
   serial: number;
   topic: string;
   json: string;
   bytes: number;
-  /** The call of `onError` or `onWarning` that has sent it. */
+  /** The call of `onError` or `onWarning` that has sent the event, if any. */
   report?: Report;
   owner?: Owner;
 }
@@ -38,12 +39,15 @@ class Load {
   }
 }
 
-/** The events of a publisher whose outcome is open, oldest first, and those that wait for room. */
+/** The unsettled events of a publisher, oldest first, and the events that wait for room. */
 export class SendBuffer {
   readonly #entries: Entry[] = [];
   readonly #load = new Load();
   readonly #waiting = new Map<Entry, () => void>();
-  /** Of the waiting calls of send(). A pipe needs no limit, because it always awaits its turn. */
+  /**
+   * The load of the send() calls that wait for room. A pipe needs no such limit, because it awaits
+   * room before it reads the next item.
+   */
   readonly #overflow = new Load();
 
   get oldest(): Entry | undefined {

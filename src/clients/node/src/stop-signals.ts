@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
+// Stops the workers of a process on SIGTERM and SIGINT. The first signal lets the running jobs
+// finish, and a later one ends the process at once.
 import { constants } from 'node:os';
 
 import { pollEvents, sleep } from './retry.js';
 
 const SIGNALS = ['SIGTERM', 'SIGINT'] as const;
 /**
- * A further signal within this time is the same request. Launchers pass on a signal that the
- * process has also got directly.
+ * A further signal within this time counts as the same request, because a launcher may forward a
+ * signal that the process has also received directly.
  */
 const REPEAT_WINDOW_MS = 500;
 /** Marks the listener of each copy of this package, such as the imported and the required one. */
@@ -24,7 +26,8 @@ let isHostListening = false;
 function onSignal(name: NodeJS.Signals): void {
   if (repeatWindow === undefined) {
     isHostListening = process.listeners(name).some((listener) => !(OWN in listener));
-    // If the event loop is blocked, the repeat waits behind the timer.
+    // If the event loop is blocked, a repeated signal is handled only after the timer. The window
+    // therefore stays open until the loop has polled once more.
     repeatWindow = sleep(REPEAT_WINDOW_MS)
       .then(pollEvents)
       .then(() => {
@@ -47,13 +50,14 @@ Object.assign(onSignal, { [OWN]: true });
  * for.
  */
 export function watchStopSignals(stop: () => void): () => Promise<boolean> {
-  // As the first listener, it also sees those that were added with once().
+  // The listener goes first, so that it still sees the listeners that were added with once().
   if (watchers.size === 0) SIGNALS.forEach((name) => process.prependListener(name, onSignal));
   watchers.add(stop);
   if (repeatWindow !== undefined) stop();
   return async () => {
     const isUnheard = repeatWindow !== undefined && !isHostListening;
-    // Otherwise the repeat would kill the program while it cleans up.
+    // The listener stays until the window has closed, or a repeated signal would kill the program
+    // while it cleans up.
     if (repeatWindow !== undefined) await repeatWindow;
     watchers.delete(stop);
     if (watchers.size === 0) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
-// Single HTTP requests over a pool of connections. Every failure becomes a HeadwayError, and
+// Sends single HTTP requests over a pool of connections. Every failure becomes a HeadwayError, and
 // nothing is sent twice here. The agent unreferences idle connections, so they do not keep the
 // process alive.
 import http from 'node:http';
@@ -23,17 +23,20 @@ import type { ClientOptions, Data } from './types.js';
 
 export { SILENCE_MS };
 
-/** headwayd closes an idle connection after 30 s, and a request must not meet that. */
+/**
+ * headwayd closes an idle connection after 30 s. The client closes it earlier, so that no request
+ * is sent on a connection that is just being closed.
+ */
 const IDLE_MS = 25_000;
 /**
- * After this long without an answer, the event loop may have been blocked while a connection was
- * closed.
+ * For this long after an answer, the pooled connections are assumed to be open. After that, the
+ * event loop may have been blocked and have missed that one of them was closed.
  */
 export const FRESH_MS = 100;
 /** How many idle connections are kept. */
 export const POOL_SIZE = 64;
 
-/** These arise while connecting, and do not go away by waiting. Nor do those of TLS. */
+/** Errors from connecting that do not go away by waiting. TLS errors are permanent too. */
 const LASTING_ERRORS = ['EACCES', 'EPERM', 'EPROTO', 'EINVAL', 'ENOTDIR', 'ENOTSOCK'];
 
 /** What a worker needs to end a take. */
@@ -47,7 +50,7 @@ export interface Request {
   path: string;
   /** JSON text. */
   body?: string;
-  /** Names and values in turn. */
+  /** Alternating names and values. */
   headers?: string[];
   /** Whether an answer of another type than JSON is returned as text. */
   mayBeText?: boolean;
@@ -59,8 +62,8 @@ export interface Request {
   isUnrepeatable?: boolean;
 }
 
-// A Unix socket whose listen queue is full refuses at once, where TCP would keep trying. These
-// attempts last about 10 s.
+// A Unix socket whose listen queue is full refuses a connection at once, whereas TCP would keep
+// trying. The client therefore repeats the attempt itself, for about 10 s in all.
 const CONNECT_ATTEMPTS = 100;
 const CONNECT_PAUSE_MAX_MS = 200;
 
@@ -120,7 +123,8 @@ export class Exchange implements Poll, Connection {
 
   #fail(message: string): void {
     this.#failure ??= Object.assign(new Error(message), { code: 'ETIMEDOUT' });
-    // The socket of a complete answer goes back to the agent, where nothing would hear the error.
+    // The socket of a complete answer goes back to the agent, where no listener would handle an
+    // error, so the request is then destroyed without one.
     this.#request.destroy(this.#answer?.complete ? undefined : this.#failure);
   }
 
@@ -129,7 +133,8 @@ export class Exchange implements Poll, Connection {
    */
   expectData(ms?: number): void {
     clearTimeout(this.#silence);
-    // After the event loop was blocked, timers run before the sockets are read.
+    // After the event loop was blocked, timers run before the sockets are read. The failure
+    // therefore waits for an immediate, so that data that has arrived can still prevent it.
     const timer = (this.#silence =
       ms === undefined
         ? undefined
@@ -196,7 +201,7 @@ export class Transport {
   /** A default address can change until the first connection. */
   address: Address;
   readonly codec: Codec;
-  /** Those of every request, as names and values in turn. */
+  /** The headers of every request, as alternating names and values. */
   readonly headers: string[];
   readonly authorities?: string;
   readonly #agent: http.Agent;
@@ -235,7 +240,7 @@ export class Transport {
   open(request: Request): Exchange {
     request.signal?.throwIfAborted();
     const { isTls, target, prefix } = this.address;
-    // Node.js writes a list of headers as it is, which costs less than an object.
+    // Node.js writes an array of headers as it is, which costs less than processing an object.
     const headers = this.headers.concat(request.headers ?? []);
     if (request.body !== undefined)
       headers.push(
@@ -257,8 +262,8 @@ export class Transport {
 
   /** Returns the JSON value of the answer, or undefined if it is empty. */
   async send(request: Request): Promise<Data> {
-    // The agent drops a connection that headwayd has closed only when the event loop gets to see
-    // that.
+    // The agent drops a connection that headwayd has closed only after the event loop has polled
+    // its socket, so let the loop poll before a connection is reused.
     if (request.isUnrepeatable || performance.now() - this.#answeredAt > FRESH_MS)
       await pollEvents();
     const exchange = this.open(request);

@@ -114,7 +114,10 @@ export interface PublisherOptions {
   onError?: (error: HeadwayError) => unknown;
 }
 
-/** `NoInfer` for TypeScript before 5.4. The last overload of `getReader()` would suggest bytes. */
+/**
+ * `NoInfer` for TypeScript before 5.4. Without it, the type of the items would be inferred as bytes
+ * from the last overload of `getReader()`.
+ */
 type Uninferred<T> = [T][T extends unknown ? 0 : never];
 
 /** A `ReadableStream`, which the types of the DOM do not always declare as iterable. */
@@ -344,8 +347,8 @@ export interface JobInfo {
   resultExpired?: boolean;
   reason?: string;
   /**
-   * Of the failure, if its worker has sent one. A caller with only the permission `track` does not
-   * get it.
+   * The stack trace of the failure, if its worker has sent one. A caller with only the permission
+   * `track` does not get it.
    */
   stack?: string;
   event?: Event;

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
+// The worker behind Client.work(): it takes jobs, runs their handlers and reports the outcomes.
+//
 // A worker has at most three requests in progress: a take, which may wait for 20 s, one that
 // delivers outcomes, and one that extends leases. Everything that happens only changes the state
-// and schedules step(), which starts what is due. It runs once per turn of the event loop, so jobs
-// that finish together are acknowledged by one take.
+// and schedules step(), which starts the requests that are due. step() runs once per turn of the
+// event loop, so jobs that finish together are acknowledged by one take.
 //
 // A stop must not lose an answer with jobs, because their leases would run out and cost them an
-// attempt.
-// On a Unix socket, the worker closes the sending side, upon which headwayd ends the poll and still
-// answers.
-// TLS and proxies drop the answer then, and a proxy cannot be recognized, so over TCP the polls are
-// short and a stop waits for the current one.
+// attempt. On a Unix socket, the worker shuts down the sending side of the connection, upon which
+// headwayd ends the poll and still answers. TLS and proxies would drop that answer, and a proxy
+// cannot be recognized, so over TCP the polls are short and a stop waits for the current one.
 import { AsyncResource } from 'node:async_hooks';
 import { randomBytes } from 'node:crypto';
 import { hostname } from 'node:os';
@@ -31,19 +31,26 @@ const UNIX_POLL_MS = 20_000;
 const TCP_POLL_MS = 2000;
 /** How long a stop waits for the answer to a poll that is over. */
 const HANG_UP_MS = 2000;
-/** Only the answer to an extension tells of a cancellation. */
+/**
+ * Leases are extended at least this often, because only the answer to an extension reveals that a
+ * job was cancelled.
+ */
 const HEARTBEAT_MS = 1000;
 const EXTENSIONS_PER_LEASE = 3;
-/** With their progress, this many fit into one request. */
+/** The most jobs in one extension, which is as many as fit into a request with their progress. */
 const EXTEND_JOBS_MAX = 256;
-/** The last outcomes get this long even if the client is not to retry anything. */
+/**
+ * A stopping worker tries at least this long to deliver its last outcomes, even if `retryMs` is 0.
+ */
 const FLUSH_MIN_MS = 1000;
 /** How long a handler may go on when its job is no longer wanted. */
 const ABANDON_AFTER_MS = 5000;
+/** A worker fails with this many abandoned handlers, or `concurrency` of them if that is more. */
 const ABANDONED_MIN = 4;
 const IDS_SHOWN = 10;
 /**
- * How long a program gets for its own cleanup after a stop signal that only its workers have heard.
+ * After a stop signal that only the workers have handled, the program has this long for its own
+ * cleanup before checkExit() runs.
  */
 const EXIT_GRACE_MS = 5000;
 
@@ -69,19 +76,19 @@ export class Worker {
   readonly #leaseMs: number;
   readonly #untilEmpty: boolean;
   readonly #signal?: AbortSignal;
-  /** Those that all takes have, as JSON text. */
+  /** The members that every take request has, as JSON text. */
   readonly #takeMembers: string;
   readonly #name = `${hostname()
     .replace(/[^\w.-]/g, '')
     .slice(0, 64)}:${process.pid}:${randomBytes(4).toString('hex')}`;
 
   readonly #running = new Map<string, Attempt>();
-  /** Those whose handlers still run. */
+  /** The abandoned attempts whose handlers still run. */
   readonly #abandoned = new Set<Attempt>();
   readonly #outbox = new Outbox();
   readonly #inProgress = new Set<'take' | 'deliver' | 'extend'>();
   readonly #backoffs = { take: new Backoff(), deliver: new Backoff() };
-  /** Aborted by a signal of either kind. */
+  /** Aborted when a stop is requested, by a signal of the process or by the option `signal`. */
   readonly #stopRequest = new AbortController();
   /** Aborted when no further job is wanted. */
   readonly #stop = new AbortController();
@@ -182,7 +189,10 @@ export class Worker {
     if (this.#error !== undefined) throw this.#error;
   }
 
-  /** headwayd accepts a late result, so no answer may ever tell that its lease had ended. */
+  /**
+   * Warns if the event loop was blocked for longer than a lease. The worker has to notice this
+   * itself: headwayd accepts a late result, so its answers may never reveal that a lease ran out.
+   */
   #warnIfBlocked(): void {
     const blockedMs = performance.now() - this.#aliveAt;
     this.#aliveAt += blockedMs;
@@ -222,11 +232,14 @@ export class Worker {
     poll.expectData(HANG_UP_MS + (this.#canHangUp ? 0 : TCP_POLL_MS));
   }
 
-  /** The process has outlived a stop signal that would have ended it without the worker. */
+  /**
+   * Runs if the process is still alive after a stop signal that would have ended it if there had
+   * been no worker.
+   */
   #checkExit(): void {
     if (hasWatchers()) return;
-    // The timers and sockets of a handler keep the event loop alive, and cannot be closed from
-    // outside.
+    // The process is ended, because the timers and sockets of an abandoned handler keep the event
+    // loop alive, and cannot be closed from outside.
     if (this.#abandoned.size > 0) {
       this.#setup.warn(
         `exiting without waiting for ${count(this.#abandoned.size, 'abandoned handler')}`,
@@ -251,7 +264,8 @@ export class Worker {
     if (this.#stop.signal.aborted) this.#outbox.releaseHeld(Infinity);
     if (!this.#stop.signal.aborted && !this.#inProgress.has('take')) {
       const acks = this.#outbox.removeAcks();
-      // The other outcomes keep their slots, or they could pile up faster than they are delivered.
+      // Outcomes that this take does not carry keep their slots. Otherwise they could pile up
+      // faster than they are delivered.
       const free = this.#concurrency - this.#running.size - this.#outbox.size;
       if (free > 0) this.#start('take', () => this.#take(Math.min(free, TAKE_JOBS_MAX), acks));
       else this.#outbox.putBack(acks);
@@ -279,7 +293,8 @@ export class Worker {
   }
 
   /**
-   * headwayd will not accept anything from this worker any more, so the running jobs are in vain.
+   * Ends the worker after a permanent error. headwayd will accept nothing more from it, so the
+   * running jobs are interrupted.
    */
   #fail(error: unknown): void {
     if (this.#end.signal.aborted) return;
@@ -303,7 +318,10 @@ export class Worker {
     attempt.interrupt(reason);
   }
 
-  /** A pending promise has no stack, so the warning has that of the call of work(). */
+  /**
+   * Frees the slot of a handler that keeps running after its interruption. A pending promise has no
+   * stack, so the warning shows the stack of the call of work().
+   */
   #abandon(attempt: Attempt): void {
     const { handler, warn } = this.#workplace;
     warn(
@@ -312,7 +330,7 @@ export class Worker {
     );
     this.#running.delete(attempt.receipt);
     this.#abandoned.add(attempt);
-    // A cancelled job has its lease until then.
+    // A cancelled job keeps its lease until the worker releases it.
     this.#outbox.add({ receipt: attempt.receipt, nack: { release: true } });
     if (this.#abandoned.size >= Math.max(this.#concurrency, ABANDONED_MIN)) {
       this.#error ??= new HeadwayError(
@@ -368,10 +386,14 @@ export class Worker {
     await sleep(this.#backoffs[kind].nextMs(error), signal);
   }
 
-  /** headwayd applies `acks` before it waits for a job, but only the answer confirms them. */
+  /**
+   * Asks for up to `max` jobs and starts them. headwayd applies `acks` before it waits for a job,
+   * but they count as confirmed only when the answer arrives.
+   */
   async #take(max: number, acks: Outcome[]): Promise<void> {
     const isFast = this.#fast.isDue;
-    // After a failure, a prompt answer shows that headwayd is back.
+    // After a failure, the take does not wait, so that its answer shows at once that headwayd is
+    // back.
     const waitMs = isFast || this.#isUnreachable ? 0 : this.#canHangUp ? UNIX_POLL_MS : TCP_POLL_MS;
     const body = `{"max":${max},"waitMs":${waitMs},${this.#takeMembers}${ackMembers('ack', acks)
       .map((member) => `,${member}`)
@@ -379,7 +401,8 @@ export class Worker {
     let answer: { jobs: TakenJob[]; lost: number; lostUnknown?: boolean; empty?: boolean };
     const onOpen = (poll: Poll) => {
       this.#poll = poll;
-      // The request gets its socket a moment later.
+      // If the worker is already stopping, the poll is ended in an immediate, because the request
+      // has no socket yet.
       if (this.#stop.signal.aborted) setImmediate(() => this.#poll === poll && this.#endPoll(poll));
     };
     try {
@@ -417,12 +440,13 @@ export class Worker {
     const attempt = new Attempt(job, this.#workplace);
     if (this.#running.size === 0) this.#aliveAt = performance.now();
     this.#running.set(job.receipt, attempt);
-    // With a resource of its own, a handler cannot change the context of the next one.
+    // Each job gets its own AsyncResource, so that a handler cannot change the asynchronous context
+    // of the next one.
     const outcome = await this.#context.runInAsyncScope(() =>
       new AsyncResource('HeadwayJob').runInAsyncScope(() => attempt.run()),
     );
     clearTimeout(attempt.overdueTimer);
-    // The job is gone before the next heartbeat could notice.
+    // Check for a blocked event loop now, because this job is gone before the next heartbeat.
     if (performance.now() - this.#aliveAt > this.#leaseMs) this.#warnIfBlocked();
     if (!this.#abandoned.delete(attempt)) this.#running.delete(job.receipt);
     else if (outcome.nack !== undefined) return;
@@ -431,7 +455,7 @@ export class Worker {
     this.#schedule();
   }
 
-  /** For an abandoned handler that returns after the end of the worker. */
+  /** Acknowledges the job of an abandoned handler that has returned after the worker's end. */
   async #acknowledgeAlone({ id }: Attempt, outcome: Outcome): Promise<void> {
     const request = { method: 'POST', path: `${this.#path}/ack`, body: ackBody([outcome]) };
     await retrying(() => this.#transport.send(request), {
@@ -458,7 +482,8 @@ export class Worker {
       this.#outbox.confirm(batch);
       this.#backoffs.deliver.reset();
     } catch (error) {
-      // An older headwayd knows neither postponing nor stacks.
+      // An older headwayd refuses a postponement, and a nack with a stack. The worker then holds
+      // the job itself, or repeats the nack without the stack.
       if (nack?.release && nack.delayMs !== undefined && hasCode(error, 'invalid_option'))
         this.#outbox.hold(batch, Date.now() + nack.delayMs);
       else if (nack?.stack !== undefined && hasCode(error, 'invalid_option'))
@@ -470,8 +495,9 @@ export class Worker {
   }
 
   async #extend(): Promise<void> {
-    // The answer is not about a job that starts meanwhile, even one that has the receipt of a
-    // delivered outcome.
+    // Only the attempts in this copy may be interrupted. The answer says nothing about a job that
+    // starts during the request, even if it has the same receipt as an outcome that was just
+    // delivered.
     const attempts = new Map(this.#running);
     const receipts = [...new Set([...attempts.keys(), ...this.#outbox.leased])];
     const interrupt = (receipt: string, reason: HeadwayError) => {
@@ -507,7 +533,8 @@ export class Worker {
         for (const receipt of cancelled)
           interrupt(receipt, new HeadwayError('cancelled', 'the job was cancelled'));
         for (const receipt of expired) {
-          // An acknowledgment in a long poll ends the lease well before it is confirmed.
+          // This is normal for an acknowledgment that a long poll carries: it ends the lease well
+          // before the answer confirms it.
           this.#outbox.leased.delete(receipt);
           interrupt(
             receipt,
