@@ -357,7 +357,7 @@ class Backend(KeyValueStoreBackend):
         set_chord_size().
         """
         (group_id, results), buses = header_result_args, self.buses
-        bus, is_early = buses.find_optional(buses.chords, is_fresh=True), type(
+        bus, is_early = buses.ensure_optional(buses.chords, is_fresh=True), type(
             results
         ) is list or celery.VERSION >= (5, 3)
 
@@ -379,7 +379,7 @@ class Backend(KeyValueStoreBackend):
             start()
 
     def add_to_chord(self, chord_id: str, result: Any) -> None:
-        if self.buses.find_optional(self.buses.chords) is None:
+        if self.buses.ensure_optional(self.buses.chords) is None:
             raise NotImplementedError(
                 f'add_to_chord() needs the bus "{self.buses.chords}", '
                 "which cannot be used or created"
@@ -396,7 +396,7 @@ class Backend(KeyValueStoreBackend):
         buses = self.buses
         if not request.id or not request.group:
             return
-        if buses.find_optional(buses.chords) is not None:
+        if buses.ensure_optional(buses.chords) is not None:
             with buses.using_optional(buses.chords):
                 return Chord(self, request.group).write_part(request, state, result)
         meta = self._find_raw_state(request.id)

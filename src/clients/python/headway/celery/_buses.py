@@ -341,7 +341,7 @@ class Buses:
             )
         self._create(bus, plan, RETRY_FOR)
 
-    def find_optional(self, bus: str, is_fresh: bool = False) -> Json | None:
+    def ensure_optional(self, bus: str, is_fresh: bool = False) -> Json | None:
         """Returns the description of the chord bus or revocation bus, or None if it is unusable.
 
         A missing bus is created here, because a publish would create it only in memory.

@@ -62,7 +62,7 @@ class Relay:
             self._wake(after=self.position, before=end, types=types)
         self.epoch, self.position, self.sweeps = bus["epoch"], _calls.to_position(bus), sweeps
 
-    def _look(self) -> bool:
+    def _wake_chords(self) -> bool:
         """Wakes the chords that need it, and returns whether there is a chord bus to follow."""
         bus, name = self.buses.find(bus_path(self.buses.chords)), self.waker.name
         if self.waker.is_refused():
@@ -97,7 +97,7 @@ class Relay:
         backoff = Backoff()
         while True:
             try:
-                while self._look():
+                while self._wake_chords():
                     time.sleep(self.pause)
                     self._await_event()
                     backoff = Backoff()

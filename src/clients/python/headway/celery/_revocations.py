@@ -49,9 +49,9 @@ def _may_have_other_machines(buses: Buses) -> bool:
     return buses.has_cluster() if is_in_cluster is None else is_in_cluster
 
 
-def _find_bus(buses: Buses) -> bool:
+def _ensure_bus(buses: Buses) -> bool:
     """Creates or joins the revocation bus if need be, and returns whether it can be used."""
-    bus = buses.find_optional(buses.revoked)
+    bus = buses.ensure_optional(buses.revoked)
     # This check only leads to a warning, so its failure must not keep a revocation from being
     # stored.
     with contextlib.suppress(Error):
@@ -74,7 +74,7 @@ def record(buses: Buses, method: object, arguments: Json) -> bool:
         )
     else:
         return False
-    if topics and _find_bus(buses):
+    if topics and _ensure_bus(buses):
         with buses.using_optional(buses.revoked):
             for first in range(0, len(topics), EVENTS_MAX):
                 buses.publish_all(
@@ -97,7 +97,7 @@ def is_revoked(buses: Buses, data: Json) -> bool:
     try:
         # A machine that has not joined the bus answers as if nothing had ever been revoked.
         if buses.is_in_cluster(buses.revoked):
-            _find_bus(buses)
+            _ensure_bus(buses)
         pages = (
             buses.read_page(buses.revoked, topic=topics, last=1)
             for topics in in_batches(

@@ -310,7 +310,7 @@ class _Run:
         repeats `action`, without publishing any task twice.
         """
         chord, progress = self.chord, self.progress
-        chord.buses.find_optional(chord.bus, is_fresh=record.header is None)
+        chord.buses.ensure_optional(chord.bus, is_fresh=record.header is None)
         chord.write("claim", progress.nonce)
         chord.read(record)
         if record.claims[:1] in ([], [progress.nonce]) and not record.is_done:
@@ -422,7 +422,9 @@ class _Run:
         retry = self._send_successor(sleep)
         with chord.buses.using_optional(chord.bus):
             # In a cluster, only a publish makes sure that this machine has all earlier parts.
-            is_in_cluster = (chord.buses.find_optional(chord.bus) or {}).get("storage") == "cluster"
+            is_in_cluster = (chord.buses.ensure_optional(chord.bus) or {}).get(
+                "storage"
+            ) == "cluster"
             if announced != idleness.announced or (sleep.has_begun and is_in_cluster):
                 chord.buses.publish(chord.bus, to_awaited_topic(member), sleep.key)
         if sleep.has_begun:
@@ -444,7 +446,7 @@ def _adopt(backend: Any, group_id: str, ids: list[Any]) -> Progress | None:
     Such a chord comes from a publisher that is older, or that could not use the bus.
     """
     buses = backend.buses
-    if (bus := buses.find_optional(buses.chords, is_fresh=True)) is not None:
+    if (bus := buses.ensure_optional(buses.chords, is_fresh=True)) is not None:
         with buses.using_optional(buses.chords):
             Chord(backend, group_id).write_header(
                 to_shape(result_from_tuple(item, backend.app) for item in ids), began_ms=0
