@@ -172,7 +172,7 @@ class Batch:
             if entry.report is not None:
                 entry.report.note_success()
 
-    def _find_pause(self, error: Error) -> float | None:
+    def _plan_retry(self, error: Error) -> float | None:
         """Returns the seconds until the part is sent again, or None if the time for that is up."""
         pause, now = self.backoff.next(error), time.monotonic()
         if error.status == 429 and not self.is_in_doubt:
@@ -199,7 +199,7 @@ class Batch:
         # hold up events that do not need the quota.
         needs_room = error.code == "bus_full" or (error.status == 429 and self.is_in_doubt)
         if may_pass or (needs_room and self.awaits_room):
-            if (pause := self._find_pause(error)) is not None:
+            if (pause := self._plan_retry(error)) is not None:
                 return pause, []
             self.awaits_room = False
         if not may_pass and _may_concern_one_event(error):
