@@ -537,7 +537,7 @@ export class Subscription {
           event.topic ??= event.type;
           if ('seq' in event) this.#noteTurn(event, head);
           if (isNotice) yield* this.#heedNotice(event, frame.id);
-          else if (this.#isRepeated(event, frame.id)) this.#advance(frame.id);
+          else if (this.#testAndMarkSeen(event, frame.id)) this.#advance(frame.id);
           else yield this.#deliver(event, frame.id);
           if (event.type === 'session_closed' && this.#options.follows) return;
         }
@@ -672,7 +672,7 @@ export class Subscription {
    * @param {Data} event
    * @param {string} [position]
    */
-  #isRepeated(event, position) {
+  #testAndMarkSeen(event, position) {
     const wasSeen = event.seq !== undefined && !this.#seen?.add(event.seq);
     if (this.#reset === undefined) return wasSeen;
     const { id = 0, topic, retain } = event;

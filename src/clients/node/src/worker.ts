@@ -50,7 +50,7 @@ const ABANDONED_MIN = 4;
 const IDS_SHOWN = 10;
 /**
  * After a stop signal that only the workers have handled, the program has this long for its own
- * cleanup before checkExit() runs.
+ * cleanup before exitOrWarn() runs.
  */
 const EXIT_GRACE_MS = 5000;
 
@@ -179,7 +179,7 @@ export class Worker {
       clearTimeout(this.#flushTimer);
       this.#end.abort();
       unwatchOption();
-      if (await unwatchProcess?.()) setTimeout(() => this.#checkExit(), EXIT_GRACE_MS).unref();
+      if (await unwatchProcess?.()) setTimeout(() => this.#exitOrWarn(), EXIT_GRACE_MS).unref();
     }
     if (this.#outbox.size > 0 && !this.#isBusClosed) {
       const message = `headwayd did not confirm the outcome of ${this.#outbox.size} of the jobs, so they may run again`;
@@ -236,7 +236,7 @@ export class Worker {
    * Runs if the process is still alive after a stop signal that would have ended it if there had
    * been no worker.
    */
-  #checkExit(): void {
+  #exitOrWarn(): void {
     if (hasWatchers()) return;
     // The process is ended, because the timers and sockets of an abandoned handler keep the event
     // loop alive, and cannot be closed from outside.
