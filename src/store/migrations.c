@@ -35,6 +35,7 @@ static const char *const steps[HW_SQLITE_FORMAT + 1] = {
     "CREATE TABLE IF NOT EXISTS segments (bus INTEGER, last INTEGER, part INTEGER, first INTEGER,"
     " checksum INTEGER, postings BLOB);"
     "CREATE UNIQUE INDEX IF NOT EXISTS segments_by_id ON segments (bus, last, part);",
+  /* This number was skipped; see HW_SQLITE_FORMAT. */
   [6] = "",
   /* The tables do not change. The number keeps out older versions, which would take the record of a
    * calendar event for damaged. */

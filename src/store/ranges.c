@@ -51,6 +51,7 @@ hw_ranges_take (HwRanges *self, guint64 before_id, guint n, GArray *taken)
       HwIdRange part = { first->first_id, MIN (first->last_id, before_id - 1) };
 
       g_array_append_val (taken, part);
+      /* Shrinking a range keeps the order of the tree, so its key may change in place. */
       if (part.last_id < first->last_id)
         first->first_id = before_id;
       else

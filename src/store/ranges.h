@@ -5,7 +5,8 @@
 
 G_BEGIN_DECLS
 
-/* A set of event ids, as ranges that neither overlap nor touch. Free it with g_tree_unref(). */
+/* A set of event ids, as inclusive ranges that neither overlap nor touch. The store collects in it
+ * the held events that jobs have released, until it deletes them. Free it with g_tree_unref(). */
 typedef GTree HwRanges;
 
 HwRanges *hw_ranges_new (void);

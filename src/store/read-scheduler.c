@@ -10,6 +10,8 @@
 /* The longest pause between two reads. */
 #define PAUSE_MS 2
 
+/* Runs in the store thread. A search for which the index of topics covers no id falls back to
+ * an ordinary read. */
 static gboolean
 read_rows (HwSqlite *sqlite, gpointer data, GError **error)
 {

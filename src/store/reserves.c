@@ -40,8 +40,9 @@ describe_extent (const HwLog *log, guint n_reserved)
 
 /* --- Saving ---------------------------------------------------------------------------------- */
 
-/* A reserve gains events only when the start of the history moves. While the start is the same, the
- * reserve can only shrink, so comparing the number of events is enough. */
+/* A log without a table of losses has no reserve either, and needs no records. A reserve gains
+ * events only when the start of the history moves. While the start is the same, the reserve can
+ * only shrink, so comparing the number of events is enough. */
 gboolean
 hw_saved_reserve_is_current (const HwSavedReserve *self, const HwLog *log)
 {
@@ -51,13 +52,16 @@ hw_saved_reserve_is_current (const HwSavedReserve *self, const HwLog *log)
          count_saved (self) == hw_reserve_get_stats (log->reserve).length;
 }
 
-/* @text: (transfer full) (nullable). */
+/* @text: (transfer full) (nullable): NULL deletes the record. The id is padded with zeros, so that
+ * the records are loaded in the order of their ids. */
 static void
 put_event (const HwLogRecords *to, guint64 id, char *text)
 {
   hw_records_put (to->records, text, RECORDS_OF_RESERVE "%016" G_GUINT64_FORMAT, to->number, id);
 }
 
+/* Events enter a reserve in the order of their ids, so the new ones follow the last saved id.
+ * @reserve: (nullable). */
 static void
 save_new (HwSavedReserve *self, const HwLogRecords *to, const HwReserve *reserve)
 {
@@ -71,6 +75,9 @@ save_new (HwSavedReserve *self, const HwLogRecords *to, const HwReserve *reserve
     }
 }
 
+/* Deletes the records of the events that have left @reserve, (nullable), and removes their ids from
+ * @self. Precondition: save_new() has run, so the difference in length is the number of those
+ * events. The loop stops at the last of them, and moves the kept ids to the front as it goes. */
 static void
 delete_dropped (HwSavedReserve *self, const HwLogRecords *to, const HwReserve *reserve)
 {
@@ -114,8 +121,8 @@ hw_saved_reserve_update (HwSavedReserve *self, const HwLogRecords *to, const HwL
 
 /* --- Loading --------------------------------------------------------------------------------- */
 
-/* Notes the ids of all saved events in @self. Returns: (transfer full): the events that are
- * intact. */
+/* Notes the ids of all saved events in @self, including damaged events, so that an update can
+ * delete their records. Returns: (transfer full): the events that are intact. */
 static GPtrArray *
 load_events (HwSavedReserve *self, const HwLogRecords *from, const HwLog *log)
 {
@@ -155,8 +162,8 @@ hw_saved_reserve_load (HwSavedReserve *self, const HwLogRecords *from, HwLog *lo
 
 /* --- Trimming -------------------------------------------------------------------------------- */
 
-/* Offers each event of @row to the reserve, and marks the ids that it skips as lost. @next_id:
- * (inout): the first id that has been neither reserved nor entered as lost. */
+/* Offers each usable event of @row to the reserve, and records the ids between usable events as
+ * lost. @next_id: (inout): the first id that has been neither reserved nor recorded as lost. */
 static void
 offer_row (HwLog *log, const HwRow *row, guint64 *next_id)
 {
@@ -178,8 +185,9 @@ offer_row (HwLog *log, const HwRow *row, guint64 *next_id)
     }
 }
 
-/* If an id has no usable event, because its row is damaged or a restore has skipped it, its topic
- * is unknown. It then counts as a possible loss on every topic. */
+/* An id has no usable event if the event has expired, its row is damaged, or a restore has skipped
+ * the id. Its topic is then unknown, so the table of losses records that any topic may have lost an
+ * event up to that id. */
 void
 hw_reserves_offer_rows (HwLog *log, const GArray *rows, guint64 first_id)
 {

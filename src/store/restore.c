@@ -189,6 +189,8 @@ restore_in_memory (HwStateStore *self,
   log = restore_log (engine, name, record, is_whole);
   if (is_whole && !hw_rings_fill (rings, record->number, log, error))
     return FALSE;
+  /* hw_log_has_ids() is called for its side effect: it reserves ids, which saves the record of the
+   * bus and adds an entry to `waiters`. */
   if (self->waiters.length < RESERVING_MAX)
     hw_log_has_ids (log, 0, hw_clock_now ());
   else

@@ -19,7 +19,8 @@ HwRewrite *hw_rewrite_new (HwSqlite *from, const char *path, GError **error);
 /* Deletes the file, unless the caller has renamed it. */
 void hw_rewrite_free (HwRewrite *self);
 
-/* Applies to the copy a transaction that the original database has committed. If that fails, the
+/* Applies to the copy the changes of rows in a transaction that the original database has
+ * committed. The records need no such update, because the last step copies them. If this fails, the
  * next hw_rewrite_step() reports the error. */
 void hw_rewrite_repeat (HwRewrite *self, const HwTransaction *transaction);
 /* Copies the next part. @is_done: (out): the new file is complete, closed and on the disk, and the

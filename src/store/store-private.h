@@ -39,6 +39,7 @@ typedef struct
   gint64 next_us; /* no pass begins earlier, except for a backup */
   HwCompaction result;
 
+  /* The remaining members describe the backup, which is written to `fd`. */
   HwBackupStep backup_step;
   int fd; /* borrowed */
   gint64 offset;

@@ -37,6 +37,7 @@ read_row (HwSqlite *sqlite, guint64 number, guint64 id, GArray *rows, HwRow **ro
 
 /* --- Writing --------------------------------------------------------------------------------- */
 
+/* Returns: the number of the span in which @row begins. */
 static guint64
 get_span (const HwRow *row, guint64 span_bytes)
 {
@@ -130,7 +131,8 @@ write_parts (HwSqlite *sqlite, const HwSegment *segment, GError **error)
   return TRUE;
 }
 
-/* Adds the segment that ends with the last of the @n @rows. */
+/* Adds the segment that ends with the last of the @n @rows. If that row completes a group of
+ * SMALL_PER_LARGE spans, the segment becomes a large one and absorbs the small ones before it. */
 static gboolean
 add_segment (HwSqlite *sqlite, const HwHead *head, const HwRow *rows, guint n, GError **error)
 {
@@ -168,6 +170,8 @@ hw_topic_index_catch_up (HwSqlite *sqlite, const HwHead *head, guint64 *deferred
   return row == NULL || add_segment (sqlite, head, row, 1, error);
 }
 
+/* A row completes a segment if it reaches the end of the span in which it begins. Only one segment
+ * can be deferred, so an earlier deferred segment is written first. */
 gboolean
 hw_topic_index_extend (
   HwSqlite *sqlite, const HwHead *head, const GArray *rows, guint64 *deferred_id, GError **error)
@@ -205,6 +209,8 @@ typedef struct
   HwBlockSet blocks;
 } Search;
 
+/* Reads the segment that contains `next_id`, and sets `blocks` to its blocks that may match. If the
+ * segment or a needed part of it is missing or damaged, `last_id` becomes 0. */
 static gboolean
 open_segment (Search *self, GError **error)
 {

@@ -44,6 +44,7 @@ hw_unused_save (HwFolder *folder, HwEngine *engine)
     }
   first_line = make_first_line (folder, text->str);
   g_string_prepend (text, first_line);
+  /* No sync is needed. A lost or damaged file only delays the expiry of buses. */
   if (!g_file_set_contents_full (path, text->str, (gssize) text->len, G_FILE_SET_CONTENTS_NONE,
                                  0600, &error))
     g_message ("all buses will count as just used after the next start: %s", error->message);

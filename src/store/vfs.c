@@ -183,7 +183,9 @@ file_truncate (sqlite3_file *file, sqlite3_int64 size)
   return note (((File *) file)->vfs, real (file)->pMethods->xTruncate (real (file), size));
 }
 
-/* Every commit ends with a sync, so the frames since the last one belong to no commit yet. */
+/* Every commit ends with a sync, so the frames written since the last sync belong to no commit yet.
+ * If the sync fails, they are cut off, so that no recovery finds a commit that was reported as
+ * failed. */
 static int
 file_flush (sqlite3_file *file, int flags)
 {
