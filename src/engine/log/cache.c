@@ -3,11 +3,13 @@
 
 #include "engine/log/cache.h"
 
-/* The events in all caches may weigh at most CACHES_MAX, and at most memory-max-bytes divided by
- * MEMORY_DIVISOR. Beyond that, events are dropped from the cache whose last read is the oldest. */
+/* The limit on the weight of all cached events is CACHES_MAX, or memory-max-bytes divided by
+ * MEMORY_DIVISOR if that is less. Before a read is cached, the excess is dropped from the caches
+ * whose last read is the oldest. The caches can therefore exceed the limit by one read. */
 #define CACHES_MAX     ((gsize) 16 * 1024 * 1024)
 #define MEMORY_DIVISOR 16
 
+/* See hw_log_cache_get_descending(). */
 #define STRIDE_MIN 16
 
 static void
@@ -34,8 +36,9 @@ add (HwLogCache *self, HwEvent *event)
 }
 
 /* Caches @first and the events that follow it in the reader's piece, until the events that belong
- * to the same queue as @first have filled that queue's part of the cache. The events of other
- * queues in between are cached too, because those queues will ask for them in the same round. */
+ * to the same queue as @first have filled that queue's part, which is a quarter of the limit
+ * divided by the number of queues. The events of other queues in between are cached too, because
+ * those queues will ask for them in the same round. */
 static void
 keep (HwLogCache *self, HwEvent *first)
 {

@@ -18,10 +18,10 @@ typedef struct
   HwLogReader reader;
   GHashTable *events;   /* owned, nullable: id → HwEvent (borrowed from `order`) */
   GQueue order;         /* HwEvent (owned), oldest entry first */
-  GList link;           /* in the HwPieces of the log while `order` has events */
+  GList link;           /* in `caches` of the log's HwPieces while `order` has events */
   gboolean is_by_topic; /* set this if the owner's queues are by topic instead of by principal */
   guint64 wanted_id;    /* the id that the current read was started for */
-  guint n_queues;       /* likewise */
+  guint n_queues;       /* the argument of hw_log_cache_get() for that read */
   /* The store lacks the events from this id up to, but not including, `found_id`. */
   guint64 lost_id;
   guint64 found_id;
@@ -49,8 +49,8 @@ void hw_log_cache_tick (HwLogCache *self);
  * @n_queues: how many queues the owner serves; each gets an equal part of the cache
  * @is_lost: (out): the log does not have the event
  *
- * Returns: (transfer none) (nullable): valid until the next call; NULL if it is lost, or until
- * `ready`.
+ * Returns: (transfer none) (nullable): the event, which is valid until the next call. NULL if the
+ * event is lost, or if the caller has to wait for `ready` and then ask again.
  */
 HwEvent *hw_log_cache_get (HwLogCache *self, guint64 id, guint n_queues, gboolean *is_lost);
 

@@ -31,14 +31,17 @@ typedef struct
   const HwContact *contact; /* borrowed; NULL unless this machine is the leader */
   char *leader;        /* owned, nullable: the name of the leader's machine; "" between leaders */
   GVariant *backlogs;  /* owned, nullable: the leader's result of hw_groups_share_backlogs() */
-  HwBacklogs unshared; /* the events that are newer than `backlogs`, up to `unshared_id` */
+  HwBacklogs unshared; /* the size of the events after `backlogs`, up to `unshared_id` */
   guint64 unshared_id; /* is reset to 0 when `backlogs` changes */
-  guint64 n_inbox;     /* rows that wait in the inbox */
-  guint64 n_inbox_refused;
+  guint64 n_inbox;     /* rows in the database's inbox that wait to be published to this bus */
+  guint64 n_inbox_refused; /* rows in that inbox that were refused */
   /* The bus has other options than this machine asked for when it joined. */
   gboolean has_other_options;
-  GArray *led_groups;   /* owned, nullable: HwGroupInfo without names, from the leader */
-  const char *conflict; /* static, nullable: see the property Conflict; a local bus has it too */
+  /* Owned, nullable: HwGroupInfo without names, which a leader on another machine has reported for
+   * the statistics; see cluster/survey.h. */
+  GArray *led_groups;
+  /* Static, nullable: the D-Bus property Conflict. A local bus can have a conflict too. */
+  const char *conflict;
   /* The last id of a cluster bus of this name that has recently been closed; 0 if there is none. */
   guint64 closed_id;
   char closed_epoch[HW_EPOCH_MAX + 1]; /* the epoch of that closed bus */

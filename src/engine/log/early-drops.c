@@ -5,10 +5,12 @@
 
 #include "engine/log/log.h"
 
+/* The journal gets at most one message about a bus in this time. */
 #define QUIET_US G_TIME_SPAN_HOUR
 
 /* The database of a cluster expires events by its own clock, which this machine knows only to
- * within this time. */
+ * within this time. An event that goes this shortly before keep-seconds may thus have expired, and
+ * is not counted. */
 #define CLUSTER_SLACK_US ((gint64) 2 * G_USEC_PER_SEC)
 
 static void
@@ -23,6 +25,9 @@ tell_journal (const HwLog *log, guint64 n, gint64 age_us)
                : "its keep-bytes");
 }
 
+/* The dropped events are gone, so only the age of the oldest one is known. If that event was too
+ * young to expire, so were all later ones. Otherwise nothing is counted for this tick, even if some
+ * later events were dropped early. The count can therefore be too low. */
 guint64
 hw_early_drops_tick (HwLog *log, const HwTasks *tasks, HwInstant now)
 {

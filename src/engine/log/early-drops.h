@@ -20,12 +20,12 @@ typedef struct
   /* The first id of the log at the last tick, or its next id if it was empty; 0: the next tick has
    * nothing to compare with. */
   guint64 first_id;
-  gint64 first_us;       /* no event from `first_id` on is older than this */
+  gint64 first_us;       /* real time: no event from `first_id` on is older than this */
   gint64 quiet_until_us; /* monotonic: nothing more is logged before this time */
 } HwEarlyDrops;
 
-/* Call this about once a second. Returns: how many events @log has dropped early since the last
- * call. */
+/* Call this about once a second. @tasks supplies the clock of the database for a cluster bus.
+ * Returns: how many events @log has dropped early since the last call. */
 guint64 hw_early_drops_tick (HwLog *log, const HwTasks *tasks, HwInstant now);
 
 /* Records that the log begins with @id, unless a tick has already recorded a first id. Without

@@ -20,19 +20,22 @@ typedef struct
  * directly.
  *
  * The log holds on to the events of unfinished jobs after retention would have deleted them. Only a
- * reader with `reads_held` sees these held events.
+ * reader with `reads_held` sees these held events. An event that retention has passed and that no
+ * group needs is released, which allows its deletion.
  */
 typedef struct
 {
   /* The store keeps all events from this id on until they are released. G_MAXUINT64: nothing is
    * held. */
   guint64 hold_id;
-  guint64 examined_id;      /* all events below this id are either needed or released */
-  guint64 undeleted_id;     /* the store has deleted the released events below this id */
-  GTree *held;              /* owned: id → HwEvent (owned): the held events that no store has */
-  guint64 held_bytes;       /* the size of the events in `held` */
-  guint64 unfinished_bytes; /* the part of `stored_bytes` that a queue would have to hold */
-  HwBacklogs reserved;      /* for a queue: the events that are accepted, but not yet in the log */
+  guint64 examined_id;  /* all events below this id are either needed or released */
+  guint64 undeleted_id; /* the store has deleted the released events below this id */
+  GTree *held;          /* owned: id → HwEvent (owned): the held events that no store has */
+  guint64 held_bytes;   /* the size of the events in `held` */
+  /* For a queue: the size of the unfinished events that retention has not passed yet. Trimming them
+   * frees no space, because they would be held. */
+  guint64 unfinished_bytes;
+  HwBacklogs reserved; /* for a queue: the events that are accepted, but not yet in the log */
   /* Nullable: called just before an append, expiry, seed, shedding or a limit removes @event
    * from the ring of a memory bus. */
   void (*dropping) (HwBus *bus, HwEvent *event);

@@ -17,6 +17,8 @@
 /* An epoch that continues a closed bus ends with this mark and the short epoch of that bus. */
 #define CLOSED_MARK '_'
 
+/* Writes a hash of @identity as @length characters. Tags are computed again at each start and
+ * compared with those in older epochs, so the hash must not change. */
 static void
 write_tag (char *tag, gsize length, const char *identity)
 {
@@ -87,17 +89,21 @@ hw_lineage_is_foreign (const HwLineage *self,
 {
   const char *cluster;
 
+  /* A plain UUID does not say where it was made. */
   if (!hw_epoch_is_tagged (epoch))
     return FALSE;
   /* The predecessor is never foreign, whatever its tags say, because it may have got its epoch
    * before its machine had reached the cluster. */
   if (hw_lineage_is_predecessor (epoch, bus_epoch))
     return FALSE;
+  /* Until the cluster has answered, there is no tag to compare with. */
   if (is_in_cluster && *self->cluster == '\0')
     return FALSE;
   cluster = epoch + HW_LINEAGE_FOLDER_LENGTH;
   if (is_in_cluster && !g_str_has_prefix (cluster, NO_CLUSTER))
     return !g_str_has_prefix (cluster, self->cluster);
+  /* Only the folder can tell. The tag in @bus_epoch is accepted too, because another machine of the
+   * cluster may have made that epoch. */
   return !g_str_has_prefix (epoch, self->folder) &&
          strncmp (epoch, bus_epoch, HW_LINEAGE_FOLDER_LENGTH) != 0;
 }

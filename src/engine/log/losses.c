@@ -17,7 +17,7 @@ typedef struct
 
 struct _HwLosses
 {
-  guint64 all_id;
+  guint64 all_id; /* any event up to this id may be lost, whatever its topic */
   guint length;
   /* Index of the entry to try first, because consecutive events often have the same topic. */
   guint recent;
@@ -185,7 +185,8 @@ hw_losses_add (HwLosses *self, const char *topic, guint64 id)
 
 /* --- Asking ---------------------------------------------------------------------------------- */
 
-/* Whether @pattern matches any topic that begins with @prefix. */
+/* Whether @pattern matches any topic that begins with @prefix. A final `*` matches one or more
+ * segments, unless it is the whole pattern, in which case it matches only one. */
 static gboolean
 matches_below (const char *pattern, const char *prefix)
 {

@@ -92,8 +92,8 @@ hw_postings_add (GArray *self, guint64 id, const char *topic)
       g_array_append_vals (self, &(guint32){ keys[i] | get_block (id) }, 1);
 }
 
-/* One pass of a radix sort. A commit waits for the sort, and qsort() would take ten times as
- * long. */
+/* One pass of a radix sort. The store sorts postings while it commits events, and qsort() would
+ * take ten times as long. */
 static void
 sort_by_byte (const guint32 *from, guint32 *to, guint n, guint shift)
 {
@@ -149,6 +149,7 @@ hw_postings_find_block (const GArray *self, GBytes *keys, guint block)
     {
       guint at = hw_postings_bisect (self, each[i] | block);
 
+      /* If that posting has another key, the difference is at least HW_POSTINGS_BLOCKS. */
       if (at < self->len)
         found = MIN (found, g_array_index (self, guint32, at) - each[i]);
     }
@@ -162,6 +163,7 @@ hw_postings_select (const GArray *self, guint32 key, HwBlockSet *blocks)
     {
       guint32 block = g_array_index (self, guint32, i) - key;
 
+      /* The postings of the next key have begun. */
       if (block > BLOCK_MASK)
         break;
       blocks->words[block / 64] |= G_GUINT64_CONSTANT (1) << block % 64;
@@ -178,6 +180,7 @@ hw_block_set_next (const HwBlockSet *self, guint64 id, guint64 last_id)
 
       if ((rest & 1) != 0)
         return id;
+      /* Go to the next block, or to the next word if this word has no further bit set. */
       id = (id / HW_BLOCK_IDS + (rest != 0 ? 1 : 64 - block % 64)) * HW_BLOCK_IDS;
     }
   return last_id + 1;

@@ -55,8 +55,8 @@ struct _HwReserve
   GTree *events;          /* owned: id → HwEvent (owned) */
   GHashTable *publishers; /* owned: HwPrincipal → Publisher (owned) */
   Publisher *recent; /* borrowed, nullable: the last one used, which saves lookups during a flood */
-  HwWeights weights;
-  Index *index; /* owned, nullable */
+  HwWeights weights; /* finds the publisher whose reserved events weigh most */
+  Index *index;      /* owned, nullable */
 };
 
 static void
@@ -157,7 +157,9 @@ divide_equally (const HwReserve *self)
   return self->max_weight / g_hash_table_size (self->publishers);
 }
 
-/* Whether one principal may have events with a total of @weight in the ring and the reserve. */
+/* Whether one principal may have events with a total of @weight in the ring and the reserve. Its
+ * share is an equal part of the reserve, but at least the least weight of an event, and at most
+ * 1/HW_RESERVE_PART of the reserve. */
 static gboolean
 fits_share (const HwReserve *self, guint64 weight)
 {

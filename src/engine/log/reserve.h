@@ -16,10 +16,11 @@ G_BEGIN_DECLS
  *
  * Keeps the newest events of quiet principals after a flood has pushed them out of the history.
  *
- * The weight of an event is its size, but at least ring-max-bytes / ring-size, so that one limit on
- * the weight bounds both the bytes and the number of events. The events that a principal has in the
- * ring count against its share of the reserve, so nothing is reserved for a principal that floods.
- * Each principal loses its events strictly in order, the oldest first.
+ * The weight of an event is its size, but at least ring-max-bytes (or the smaller keep-bytes of a
+ * durable bus) divided by ring-size, so that one limit on the weight bounds both the bytes and the
+ * number of events. The events that a principal has in the ring count against its share of the
+ * reserve, so nothing is reserved for a principal that floods. Each principal loses its events
+ * strictly in order, the oldest first.
  *
  * The ring of a durable bus contains only a part of its history. Such a bus therefore
  * underestimates what a principal has published, and may reserve more of its events.
@@ -33,7 +34,8 @@ typedef struct
   guint64 table_bytes; /* memory beside the events */
 } HwReserveStats;
 
-/* Whether a bus with @options can reserve an event. */
+/* Whether a bus with @options can reserve an event. With a smaller ring-size, even one event would
+ * outweigh the share of a principal. */
 static inline gboolean
 hw_reserve_is_wanted (const HwBusOptions *options)
 {
@@ -70,7 +72,8 @@ gboolean hw_reserve_drop_oldest (HwReserve *self);
 /* Returns: the first id from @id on whose event may have one of @keys (see postings.h).
  *
  * The index is built when a reader needs it. @looks is the number of events that the caller may
- * still examine in this turn, and building the index lowers it to at most 1. */
+ * still examine before it lets other work run. Building the index is slow, so it lowers that number
+ * to at most 1. */
 guint64 hw_reserve_skip (HwReserve *self, GBytes *keys, guint64 id, guint *looks);
 
 /* In the functions below, @self is (nullable), and returned events are (transfer none)

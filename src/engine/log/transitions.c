@@ -161,8 +161,8 @@ hw_log_report_hole (HwLog *self, guint64 after, guint64 last_id)
 
   if (self->first_id == 0 || first_id > last_id || last_id == self->start_id)
     return;
-  /* The first id of an earlier epoch is not recorded. A hole that ends at such a high id may
-   * therefore be the jump after a restore, and is not reported as damage. */
+  /* Only the start of the current epoch is recorded. An earlier hole that reaches JUMP_ID_MIN may
+   * be the jump with which another epoch began after a restore, so it is not reported as damage. */
   if (last_id < self->start_id && last_id >= JUMP_ID_MIN)
     return;
   self->damaged_id = last_id;
