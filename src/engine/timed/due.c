@@ -11,7 +11,8 @@
  *
  * A recurring event stays one item with one record, which the commit of each occurrence rewrites
  * with the next time. It can be removed while an occurrence is in progress. That occurrence is then
- * skipped unless its place in the log is fixed, so it cannot bring the record back. */
+ * skipped, because its commit would bring the record back. Only if its place in the log is already
+ * fixed is it still published. */
 #include "config.h"
 
 #include "engine/timed/due.h"
@@ -86,6 +87,7 @@ hw_schedule_wake (HwSchedule *self)
   if (self->bus == NULL || first == NULL)
     return;
   hw_bus_wake (self->bus);
+  /* Timers follow the local wall clock, so the due time is converted to that clock. */
   if (self->paused_until_us > self->tasks->now.monotonic_us)
     hw_tasks_add (self->tasks, &self->task, self->paused_until_us, on_due, self);
   else
@@ -171,6 +173,7 @@ set_aside (HwSchedule *self, HwScheduleItem *item, const GError *error)
   hw_log_commit (self->timetable.log, NULL, NULL);
 }
 
+/* Recalls the attempt in the link @first, (nullable), and all later ones. */
 static void
 recall (HwSchedule *self, GList *first)
 {
@@ -183,6 +186,7 @@ recall (HwSchedule *self, GList *first)
     }
 }
 
+/* Frees @item. @has_record: its record is still stored, and has to be deleted. */
 static void
 finish (HwSchedule *self, HwScheduleItem *item, gboolean has_record)
 {
@@ -194,6 +198,8 @@ finish (HwSchedule *self, HwScheduleItem *item, gboolean has_record)
   hw_timetable_remove (&self->timetable, item);
 }
 
+/* Lets @item wait for its next time, after an occurrence has been published. @stored_ms: the next
+ * time that was committed with that occurrence. */
 static void
 recur (HwSchedule *self, HwScheduleItem *item, gint64 stored_ms)
 {
@@ -206,8 +212,8 @@ recur (HwSchedule *self, HwScheduleItem *item, gint64 stored_ms)
                                                    hw_schedule_note_time (self, self->tasks->now)));
   hw_timetable_set_time (&self->timetable, item, next_ms);
   hw_timetable_set_flags (&self->timetable, item, item->flags & ~HW_ITEM_PUBLISHING);
-  /* Store the time if it differs from the one that was committed with the occurrence. In a cluster
-   * it is not stored, because the append of the next occurrence could overtake this record. */
+  /* Store the time if it has changed. In a cluster it is not stored, because the append of the next
+   * occurrence could overtake this record, which would then overwrite a later time. */
   if (self->bus == NULL || item->flags != 0 || next_ms == stored_ms ||
       hw_log_is_in_cluster (self->bus->log))
     return;
@@ -215,6 +221,8 @@ recur (HwSchedule *self, HwScheduleItem *item, gint64 stored_ms)
   hw_log_commit (self->timetable.log, NULL, NULL);
 }
 
+/* Decides what becomes of the item of @attempt: it recurs, ends, waits again or is set aside. An
+ * item that is being removed is not set aside, because that would bring its record back. */
 static void
 conclude (HwSchedule *self, const Attempt *attempt, const GError *error)
 {
@@ -225,8 +233,8 @@ conclude (HwSchedule *self, const Attempt *attempt, const GError *error)
     hw_timetable_unblock_topics (&self->timetable, item->lane, 1);
   if (is_published && hw_schedule_entry_recurs (&item->entry))
     recur (self, item, attempt->next_ms);
-  /* The commit of an event deletes its record. A duplicate has had no such commit, so its record is
-   * deleted here. */
+  /* The commit of an event deletes its record. An event whose idempotency key has made it a
+   * duplicate has had no such commit, so its record is deleted here. */
   else if (is_published)
     finish (self, item, attempt->batch->is_repetition);
   else if (self->bus == NULL || error == NULL || hw_error_is_temporary (error) ||
@@ -372,6 +380,7 @@ publish (HwSchedule *self, HwScheduleItem *item, HwInstant now)
     g_rc_box_acquire (self), item, { attempt }, batch, hw_event_get_size (entry->event)
   };
   batch->is_wanted = is_wanted;
+  /* A name for `replace` is used again, so it must not make later events duplicates. */
   batch->key = entry->is_named ? NULL : g_strdup (entry->key);
   /* The store deletes the record in the commit that has the event, so a crash cannot repeat it. */
   batch->schedule.ends_record = hw_schedule_entry_name (entry);
@@ -403,6 +412,9 @@ must_wait (HwSchedule *self, const HwScheduleItem *item)
                            self->host->has_pre (self->engine, self->bus)));
 }
 
+/* Publishes the events that are due. Where this returns without setting the timer, the bus is
+ * closing, or the answer or the time zone that it waits for will call hw_schedule_wake(). An item
+ * whose topic has a queue of its own first moves there, behind the earlier events of that topic. */
 static void
 on_due (gpointer owner, HwInstant now)
 {
@@ -417,6 +429,7 @@ on_due (gpointer owner, HwInstant now)
        * slices, and would miss a change. */
       if (hw_bus_is_moving (self->bus))
         hold_back (self, NULL, RETRY_US);
+      /* The shortest possible pause lets the main loop do other work. */
       if (i == HW_DISPATCH_EVENTS)
         self->paused_until_us = MAX (self->paused_until_us, now.monotonic_us + 1);
       if (item->entry.at_ms * 1000 > hw_schedule_get_time (self, now).real_us ||
@@ -463,7 +476,7 @@ hw_schedule_get_rewound_ms (const HwSchedule *self, const HwScheduleEntry *entry
   return MIN (hw_cron_get_next_ms (&calendar->cron, calendar->zone->rules, now_ms), entry->at_ms);
 }
 
-/* Makes a later tick begin another rewind. */
+/* Makes a later tick begin another rewind, as if the clock had been set back. */
 static void
 rewind_later (HwSchedule *self)
 {
@@ -491,14 +504,16 @@ rewind_item (HwSchedule *self, HwScheduleItem *item, HwInstant now)
     return FALSE;
   hw_timetable_set_time (&self->timetable, item, at_ms);
   self->rewind.n_moved++;
-  /* In a cluster the new time is not stored. The append of the occurrence could overtake the
-   * record, and the next leader does a rewind of its own anyway. */
+  /* In a cluster the new time is not stored. It could overwrite a later time, as in recur(), and
+   * the next leader does a rewind of its own anyway. */
   if (hw_log_is_in_cluster (self->timetable.log))
     return FALSE;
   hw_timetable_put_record (&self->timetable, item);
   return TRUE;
 }
 
+/* Does one slice of a rewind. On a cluster bus, the rewind is put off until the clock of the
+ * database is known. */
 static void
 on_rewind (gpointer owner, HwInstant now)
 {
@@ -583,6 +598,7 @@ hw_schedule_tick (HwSchedule *self, HwInstant now)
 {
   HwTimetable *timetable = &self->timetable;
 
+  /* Delete the refused events that have been kept long enough. */
   for (guint i = 0; i < EXPIRED_PER_TICK; i++)
     {
       HwScheduleItem *item = hw_tree_peek (timetable->items[TRUE]);

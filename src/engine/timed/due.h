@@ -35,22 +35,23 @@ struct _HwSchedule
   /* Parked of schedule.c (owned): publishes that wait for a time zone, and the requests behind
    * them. */
   GQueue parked;
-  HwTask unpark;
+  HwTask unpark;                /* runs the parked requests */
   HwReplacements *replacements; /* borrowed, as long as `bus` is set */
 
-  /* How far hw_schedule_save() has come, and the `n_changes` of the bus when it began. */
+  /* How far hw_schedule_save() has come in the waiting and in the refused events, and the
+   * `n_changes` of the bus when it began. */
   HwSchedulePosition saved[2];
   guint64 saved_changes;
 
   /* For due.c. */
-  HwTask task;
-  HwTask unblock;
+  HwTask task;    /* publishes the due events */
+  HwTask unblock; /* retries the blocked queues */
   HwRewind rewind;
   guint n_blocked;    /* the queues that the last run of `unblock` has unblocked */
   GQueue in_progress; /* Attempt of due.c (owned by its batch), in order */
   gsize in_progress_bytes;
-  guint n_recalled; /* the attempts in progress that are recalled */
-  gint64 paused_until_us;
+  guint n_recalled;            /* the attempts in progress that are recalled */
+  gint64 paused_until_us;      /* nothing is published before this monotonic time */
   gboolean has_stalled;        /* some items may have HW_ITEM_STALLED */
   HwSchedulePosition reviewed; /* the search for such items has come this far */
   guint n_refused;             /* the events refused since the last line in the journal */
@@ -63,9 +64,9 @@ struct _HwSchedule
 void hw_schedule_unref (HwSchedule *self);
 /* Sets the timer for the first waiting event. Call this after the waiting events have changed. */
 void hw_schedule_wake (HwSchedule *self);
-/* When the commit of a removal has ended, the first function completes the removal of @item, and
- * the second undoes it. Both allow for an occurrence of the item that is still being published. */
+/* Frees @item after its removal has been committed. An occurrence may still be in progress. */
 void hw_schedule_remove (HwSchedule *self, HwScheduleItem *item);
+/* Undoes the removal of @item after its commit has failed. An occurrence may be in progress. */
 void hw_schedule_keep (HwSchedule *self, HwScheduleItem *item);
 
 /* Begins a rewind; see HwRewind. */
@@ -75,9 +76,11 @@ gint64 hw_schedule_get_rewound_ms (const HwSchedule *self,
                                    const HwScheduleEntry *entry,
                                    HwInstant now);
 /* Like hw_schedule_get_time(), but also remembers the reading, so that a tick notices if the clock
- * is set back behind it. Use this when the time of an event is calculated from the result. */
+ * is set to an earlier time. Use this when the time of an event is calculated from the result. */
 HwInstant hw_schedule_note_time (HwSchedule *self, HwInstant now);
 
+/* Returns: @now on the clock that due times follow, which is that of the database on a cluster bus,
+ * and the local wall clock otherwise. */
 static inline HwInstant
 hw_schedule_get_time (const HwSchedule *self, HwInstant now)
 {

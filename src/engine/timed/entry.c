@@ -10,10 +10,12 @@
 
 /* A record is a line with the text of a GVariant, and then the event. The line has the time, the
  * key, whether the key is a name, the caller, the owner, and the time and reason of a refusal.
- * Format 3 of the database has only the line, with the event in place of the last three members.
+ * Format 3 of the database has only the line, which ends with the event instead of the owner's name
+ * and the refusal.
  *
  * The record of a recurring event begins with its period and a space, or with the line "cron ZONE
- * EXPRESSION". The SQL function headway.claim() of a cluster looks for the word "cron". */
+ * EXPRESSION". The SQL function headway.claim() of a cluster looks for the word "cron", so that an
+ * older headwayd, which would take such a record for damaged, does not become the leader. */
 #define CALENDAR_WORD "cron "
 #define LINE_TYPE     "(xmsbuubsmsxms)"
 #define LINE_TYPE_3   "(xmsbuubss)"
@@ -25,8 +27,8 @@
 #define PERIOD_EXTRA   12
 #define CALENDAR_EXTRA 64
 
-/* When it is due, a retained event turns into a value and a key, each with overhead of its own.
- * That is charged in advance. */
+/* When it is due, a retained event turns into a retained value and an idempotency key, each with
+ * overhead of its own. That is charged in advance, so that they need no further room then. */
 #define VALUE_EXTRA 192
 
 void
@@ -141,6 +143,8 @@ hw_schedule_entry_print (const HwScheduleEntry *self)
   return g_strconcat (line, "\n", event, NULL);
 }
 
+/* Parses a record without its "cron" line. If @text begins with no period, `every_ms` becomes 0 and
+ * nothing is skipped. A @text without a newline is in format 3. */
 static gboolean
 parse_without_calendar (HwScheduleEntry *self,
                         const char *name,

@@ -10,7 +10,7 @@
 
 G_BEGIN_DECLS
 
-/* Names of the stored records begin with this. */
+/* Names of the stored records begin with this. The space tells them from the records of groups. */
 #define HW_SCHEDULE_RECORD " at "
 
 /* When a calendar event recurs. */
@@ -34,15 +34,16 @@ typedef struct
   char *reason;         /* owned GRefString, nullable: why it was refused */
   HwCalendar *calendar; /* owned, nullable */
 
-  /* These two are copied from `cluster` of the HwBatch, and are not stored. They tell a
-   * cancellation whether the event came before it. */
+  /* In a cluster: the database transaction that inserted the event into the inbox, or the number of
+   * the call that forwarded it to the leader; otherwise 0. They tell a cancellation whether the
+   * event came before it, and are not stored. */
   guint64 transaction;
   guint64 delivery;
 
   /* The caller, whose permission is checked again when the event is due. */
   HwOwner owner;
   guint32 uid;
-  gboolean may_all;
+  gboolean may_all; /* as in HwCaller: no access rule restricts it */
   /* The names of the caller, separated by newlines; for a token, its identity. */
   char *names; /* owned GRefString */
 } HwScheduleEntry;
@@ -54,7 +55,7 @@ hw_schedule_entry_recurs (const HwScheduleEntry *self)
 }
 
 /* Whether this is a calendar event whose minute or hour starts with `*`. Only such events move when
- * the clock is set back. */
+ * the clock is set back, so that an event with a fixed time of day is not published twice. */
 static inline gboolean
 hw_schedule_entry_follows_clock (const HwScheduleEntry *self)
 {

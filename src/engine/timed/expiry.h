@@ -8,8 +8,8 @@ G_BEGIN_DECLS
 /**
  * HwExpiries:
  *
- * Removes the retained values of one bus that have a time to live, or that are transient. The
- * events say so themselves, so nothing else has to be stored. The entry of the bus owns it.
+ * Removes the retained values of one bus that have a time to live, or that are transient. Both
+ * properties are part of the event, so nothing else has to be stored. The HwBusEntry owns it.
  */
 typedef struct _HwExpiries HwExpiries;
 

@@ -27,7 +27,8 @@
 
 /* --- Changes --------------------------------------------------------------------------------- */
 
-/* A change takes effect with its commit, and is undone if that fails. */
+/* A change takes effect with its commit, and is undone if that fails. The store keeps the records
+ * of a failed commit for the next one, so undoing also has to put the former records. */
 typedef struct
 {
   HwSchedule *schedule;  /* owned */
@@ -237,7 +238,7 @@ is_repetition (const HwEvent *old, const HwEvent *event)
 
 /* Marks @batch as a repetition if its idempotency key stands for the same event, which is either
  * @old, (nullable), or already published. FALSE with KEY_REUSED if the key stands for a different
- * event. */
+ * event. If the key is the id of a webhook delivery, only the bodies have to be the same. */
 static gboolean
 check_key (HwSchedule *self, HwBatch *batch, const HwScheduleItem *old, GError **error)
 {
@@ -259,7 +260,8 @@ check_key (HwSchedule *self, HwBatch *batch, const HwScheduleItem *old, GError *
   return batch->is_repetition;
 }
 
-/* Gives @entry the time of @old, (nullable), if both are the same recurring event. */
+/* Gives @entry the time of @old, (nullable), if both are the same recurring event. A program can
+ * therefore declare its schedule at every start without postponing it. */
 static void
 keep_time (HwSchedule *self, HwScheduleEntry *entry, HwBatch *batch, const HwScheduleItem *old)
 {
@@ -323,15 +325,16 @@ add (HwSchedule *self, const HwCaller *caller, HwBatch *batch, HwScheduleEntry *
       (!batch->is_repetition &&
        (!check_size (self, batch, &error) || !check_capacity (self, entry, old, &error))))
     {
-      /* A row of a cluster's inbox is not reported as refused, because it stays in the inbox and
-       * waits. */
+      /* A row of a cluster's inbox is not reported here. The ingester either lets it wait for a
+       * retry, or marks it as refused and tells the journal. */
       if (batch->cluster.transaction == 0)
         hw_security_monitor_add_refusal (self->bus->security, caller, self->bus->log->name, error,
                                          self->tasks->now);
       hw_batch_finish (batch, error);
       return;
     }
-  /* A repetition also waits for a commit, because that of the first publish may yet fail. */
+  /* A repetition adds and removes nothing. It still waits for a commit, because that of the first
+   * publish may yet fail. */
   if (batch->is_repetition)
     g_ptr_array_set_size (found, 0);
   commit (self, batch->is_repetition ? NULL : entry, found, on_added, batch);
@@ -503,7 +506,7 @@ struct _Cancellation
   gboolean is_refused;
   gboolean has_position;
   HwSchedulePosition position;
-  guint64 last_number;      /* the number of the latest event when the request began */
+  guint64 last_number;      /* the latest event when the request began, or in its `snapshot` */
   char *snapshot;           /* owned, nullable: a PostgreSQL snapshot; see is_older() */
   guint64 delivery;         /* the number of the request on its machine; see is_older() */
   HwSchedulePosition after; /* the next slice begins after this position */
@@ -935,6 +938,7 @@ hw_schedule_load (HwSchedule *self, const char *name, const char *text)
     hw_timetable_add (timetable, &entry, 0);
   else
     {
+      /* The damaged record stays, so no new event may get its number. */
       timetable->last_number = MAX (timetable->last_number, entry.number);
       hw_metrics_add (self->bus->metrics, HW_METRIC_SCHEDULED_LOST, 1);
       g_warning ("a scheduled event of bus \"%s\" is damaged and cannot be published",
@@ -1027,6 +1031,7 @@ hw_schedule_free (HwSchedule *self)
                    self->timetable.log->name);
   Cancellation *cancellation;
 
+  /* A last tick tells the journal of the refusals that it has not reported yet. */
   self->next_log_us = 0;
   hw_schedule_tick (self, (HwInstant){ 0 });
   self->bus = NULL;
@@ -1036,6 +1041,7 @@ hw_schedule_free (HwSchedule *self)
   hw_tasks_cancel (self->tasks, &self->unpark);
   while (self->parked.length > 0)
     unpark (self, error);
+  /* With `bus` unset, cancel_slice() ends each cancellation with an error. */
   while ((cancellation = g_queue_peek_head (&self->cancellations)) != NULL)
     {
       hw_tasks_cancel (self->tasks, &cancellation->task);

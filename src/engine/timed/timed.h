@@ -8,7 +8,8 @@ G_BEGIN_DECLS
 /* Connects values that expire and scheduled events to the buses of the engine. A bus gets its
  * HwExpiries and its HwSchedule when it first needs them. */
 
-/* FALSE with INVALID_OPTION or NOT_SUPPORTED. Precondition: hw_batch_is_timed(). */
+/* Checks the options of @batch for scheduling and for values that expire. FALSE with INVALID_OPTION
+ * or NOT_SUPPORTED. Precondition: hw_batch_is_timed(). */
 gboolean hw_timed_check (const HwBus *bus, const HwBatch *batch, HwInstant now, GError **error);
 /* The `is_wanted` callback of a batch that restores a transient value. The batch is skipped as a
  * duplicate if its topic has a value that is not transient, or is about to get one. */

@@ -102,6 +102,8 @@ set_member (GTree *tree, HwScheduleItem *item, gboolean is_member)
     g_tree_remove (tree, item);
 }
 
+/* Adds the first item of @queue to `heads`, or removes it. Callers remove it before they change the
+ * queue, and add the new first item afterwards. */
 static void
 set_head (HwTimetable *self, HwTimetableQueue *queue, gboolean is_member)
 {

@@ -27,8 +27,8 @@ struct _HwTimetableLane
 {
   HwPrincipal *principal; /* owned */
   guint n_items;
-  HwHolding counted; /* its share of `n_counted` of HwTimetable, as the next is of `bytes` */
-  HwHolding bytes;
+  HwHolding counted; /* its share of `n_counted` of HwTimetable */
+  HwHolding bytes;   /* its share of `bytes` of HwTimetable */
   HwTimetableQueue shared;
   GQueue held;   /* HwTimetableQueue (borrowed): the blocked topics, least recently tried first */
   GList blocked; /* in `blocked` of HwTimetable while its `data` is set */
@@ -60,17 +60,17 @@ typedef struct
  */
 typedef struct
 {
-  HwLog *log;         /* owned */
-  GTree *items[2];    /* owned: HwScheduleItem (owned), by time; the second has the refused ones */
-  GTree *keyed;       /* owned: the items that have a key, by key and owner */
-  GHashTable *lanes;  /* owned: HwPrincipal → HwTimetableLane (owned) */
-  GTree *topics;      /* owned: HwTimetableQueue (owned by its items), by lane and topic */
-  GTree *heads;       /* owned: the first waiting item of each queue that is not blocked */
-  GQueue blocked;     /* HwTimetableLane (borrowed): those with a blocked queue */
-  GHashTable *counts; /* owned: `names` (borrowed) → the number of items that were not refused */
-  guint n_counted;    /* the items that are not being removed */
-  guint64 bytes;      /* of their events */
-  guint64 last_number;
+  HwLog *log;          /* owned */
+  GTree *items[2];     /* owned: HwScheduleItem (owned), by time; the second has the refused ones */
+  GTree *keyed;        /* owned: the items that have a key, by key and owner */
+  GHashTable *lanes;   /* owned: HwPrincipal → HwTimetableLane (owned) */
+  GTree *topics;       /* owned: HwTimetableQueue (owned by its items), by lane and topic */
+  GTree *heads;        /* owned: the first waiting item of each queue that is not blocked */
+  GQueue blocked;      /* HwTimetableLane (borrowed): those with a blocked queue */
+  GHashTable *counts;  /* owned: `names` (borrowed) → the number of items that were not refused */
+  guint n_counted;     /* the items that are not being removed */
+  guint64 bytes;       /* of the events in `n_counted` */
+  guint64 last_number; /* the highest `number` of an entry so far */
   HwHoldings by_count; /* this and the next rank the lanes, for error messages */
   HwHoldings by_bytes;
 } HwTimetable;
@@ -83,6 +83,7 @@ HwScheduleItem *hw_timetable_add (HwTimetable *self, HwScheduleEntry *entry, gui
 void hw_timetable_remove (HwTimetable *self, HwScheduleItem *item);
 void hw_timetable_set_flags (HwTimetable *self, HwScheduleItem *item, guint flags);
 void hw_timetable_set_time (HwTimetable *self, HwScheduleItem *item, gint64 at_ms);
+/* Moves @item to the refused events, and clears its flags. */
 void hw_timetable_refuse (HwTimetable *self,
                           HwScheduleItem *item,
                           const char *reason,
@@ -91,6 +92,7 @@ void hw_timetable_refuse (HwTimetable *self,
 /* Moves @item to the queue of its topic, if that exists or @creates is set. Returns: whether it
  * has moved. */
 gboolean hw_timetable_divert (HwTimetable *self, HwScheduleItem *item, gboolean creates);
+/* Takes @queue out of `heads`, so that none of its events is published until it is unblocked. */
 void hw_timetable_block (HwTimetable *self, HwTimetableQueue *queue);
 /* Unblocks up to @n topics of @lane. Returns: how many. */
 guint hw_timetable_unblock_topics (HwTimetable *self, HwTimetableLane *lane, guint n);
@@ -105,7 +107,8 @@ HwScheduleItem *hw_timetable_lookup (HwTimetable *self,
                                      gboolean is_refused,
                                      HwSchedulePosition position);
 HwSchedulePosition hw_timetable_get_position (const HwScheduleItem *item);
-/* Appends the items with @key to @found, newest last. @owner: (nullable): NULL for any. */
+/* Appends the items with @key to @found, ordered by account, and within an account newest last.
+ * @owner: (nullable): NULL for any. */
 void hw_timetable_find (
   HwTimetable *self, const char *key, const HwOwner *owner, gboolean is_refused, GPtrArray *found);
 
