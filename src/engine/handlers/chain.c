@@ -156,6 +156,8 @@ note_judge (const HwStep *self, HwVerdict verdict)
       judge->program = handler->program != NULL ? hw_principal_ref (handler->program) : NULL;
     }
   judge->part = MAX (judge->part, part);
+  /* If a required handler has left without a verdict, headwayd's own publishes, such as due events,
+   * are tried again instead of being denied. See create_denial() in pending.c. */
   judge->is_absent |= handler->is_required && handler->state >= HW_HANDLER_GONE &&
                       (verdict == HW_VERDICT_ERROR || verdict == HW_VERDICT_TIMEOUT);
   judge->is_late = judge->is_late || verdict == HW_VERDICT_TIMEOUT;
@@ -299,7 +301,8 @@ hw_chain_post (HwChain *self, HwInstant now)
   HwDispatchDropReason reason;
 
   /* If this handler is a suspended manager, the event waits in its queue. Report a timeout now, so
-   * that the chains of other accounts do not have to wait too. */
+   * that the chains of other accounts do not have to wait too. A serial chain does not need this,
+   * because take_turn() skips a suspended handler. */
   if (self->steps[0].result != NULL && !self->is_serial &&
       hw_suspension_applies (self->steps[0].handler, self->event->principal))
     hw_upstream_report (&self->steps[0], HW_VERDICT_TIMEOUT, NULL);
@@ -702,9 +705,11 @@ hw_chain_time_out_step (HwStep *self, HwInstant now)
                         handler->answered_us <= now.monotonic_us - handler->timeout_us;
   /* A call that began shortly before the deadline shows only that the handler is busy. So the
    * handler counts as slow for this queue only if it has had at least half its timeout to
-   * answer. */
+   * answer. In the shared queue, that time may have gone to another principal, so there the step
+   * itself must have been called. */
   gboolean is_slow = self->queue->asked_us <= now.monotonic_us - handler->timeout_us / 2 &&
                      (self->state == HW_STEP_CALLED || !self->is_sharing);
+  /* A step is withheld only while the handler owes overdue answers for the same principal. */
   gboolean is_withheld = self->state == HW_STEP_WITHHELD;
   gboolean counts = !self->chain->is_copy && !hw_suspension_applies (handler, event->principal);
 

@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Detects and breaks deadlocks between a `pre` handler and publishes of its own connection
- * (decision 225). A "request" here is a call of a `pre` handler that has not been answered.
+ * (decision 225). A "request" is a call of a `pre` handler. It is open until it is answered or
+ * abandoned.
  *
  * While the application works on a request, it may publish and wait for the result, and that
- * publish may in turn wait for the handler. Only the passing of time can reveal this. So the
- * publish skips the handler once an earlier request has used half its timeout. If the answer to the
- * request follows promptly, the two were indeed waiting for each other. Strict handlers
- * (HW_EXEMPT_NAMED) are never skipped in this way. */
+ * publish may in turn wait for the handler. exemption.c prevents most such deadlocks when the
+ * publish arrives. But a request can also wait for a publish that has the option `independent`, for
+ * example one from a worker thread, and only the passing of time can reveal this. So the publish
+ * skips the handler once an earlier request has used half its timeout. If the answer to the request
+ * follows promptly, the two were probably waiting for each other. Strict handlers (HW_EXEMPT_NAMED)
+ * are never skipped in this way. */
 #include "config.h"
 
 #include "engine/handlers/private.h"
@@ -17,6 +20,7 @@
  * skip the handler at once. */
 #define PROMPT_ANSWERS_MAX 2
 
+/* Returns: how soon after a skip the answer to @request has to come to count as prompt. */
 static gint64
 get_prompt_us (const HwHandlerCall *request)
 {
@@ -35,7 +39,8 @@ get_skip_us (const HwStep *step, const HwHandlerCall *request)
     since_us + MIN (get_prompt_us (request), (request->deadline_us - since_us) / 2);
 
   /* A handler that always needs just over half its timeout would seem to answer promptly after
-   * every skip. So after one prompt answer, the next skip comes later. */
+   * every skip. So after one prompt answer, the next skip comes later. Such a handler then answers
+   * before the skip, while a deadlocked one still answers right after it. */
   if (step->handler->n_prompt_answers > 0)
     half_us += 2 * get_prompt_us (request);
   return MAX (half_us, checked_us);
@@ -78,9 +83,9 @@ hw_deadlocks_watch (HwStep *step)
 }
 
 /* Separates @step, which is about to be skipped, from its call. The application is still working on
- * the call, and may publish on its behalf too, so the request has to stay open. The call therefore
- * moves to a new chain that nobody waits for, and keeps its deadline and its place at the head of
- * the queue. */
+ * the call, and may wait for a publish there too. That publish can skip the handler only while the
+ * request is open. The call therefore moves to a new chain that nobody waits for, and keeps its
+ * deadline and its place at the head of the queue. */
 static void
 leave_call_open (HwStep *step)
 {
@@ -121,6 +126,7 @@ hw_deadlocks_break (HwStep *step, HwInstant now)
 
   if (request == NULL || step->chain->batch == NULL || hw_suspension_passes (step))
     return FALSE;
+  /* The timer may have been set for another request, which has been answered since. */
   if (get_skip_us (step, request) > now.monotonic_us)
     {
       hw_deadlocks_watch (step);

@@ -37,6 +37,9 @@ void
 hw_exemption_add (HwExemption *self, HwHandler *handler, HwHandlerInfo info, HwBusyFunc is_busy)
 {
   const HwBatch *batch = self->batch;
+  /* With the option `independent`, the publisher promises that its handlers can take calls while
+   * the publish waits. Unless the publish names a request, it then skips a handler with
+   * HW_EXEMPT_DEPENDENT only for the principals for which that handler is busy. */
   gboolean is_for_all =
     self->is_named || info.exempt == HW_EXEMPT_CONNECTION || !batch->is_independent;
   GHashTableIter iter;

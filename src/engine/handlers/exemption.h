@@ -10,7 +10,8 @@ G_BEGIN_DECLS
  *
  * The `pre` handlers that a publish skips, because they belong to the publisher's own connection
  * and may be waiting for that publish (decision 221). An "open request" is a call of such a handler
- * that has not been answered.
+ * that has been neither answered nor abandoned. A publish "names" a request if its option `request`
+ * has the number of that call.
  *
  * The exemption is decided when the publish arrives. It is decided for each principal separately,
  * so that one exempt event does not let the other events of its batch bypass a guard.

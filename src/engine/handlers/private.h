@@ -5,6 +5,10 @@
  * A step waits in a queue of its handler until hw_dispatcher_settle() makes the call. The answer
  * comes to give_back() in dispatcher.c, which ends the step, and the chain goes on.
  *
+ * A "manager" is a `post` handler whose owner may manage the bus (see accounts.c). A "judge" is the
+ * entry of a `pre` handler in HwBatch.judges, which records the outcome of its calls for that
+ * batch. misses.h explains "probe", and deadlocks.c explains "request".
+ *
  * dispatcher.c calls the files whose functions are declared below. Each of those files calls only
  * the files that are listed before it. */
 #pragma once
@@ -15,7 +19,8 @@
 
 G_BEGIN_DECLS
 
-/* The number of concurrent calls that the dispatcher keeps available for each handler. */
+/* The number of concurrent calls that the dispatcher tries to keep available for each handler. See
+ * CALLS_LEFT_MAX in dispatcher.c. */
 #define HW_CALLS_OF_ALL 4
 
 /**
@@ -69,7 +74,7 @@ enum
   HW_HANDLER_TIMER_PAUSE,
   HW_HANDLER_TIMER_IDLE,
   HW_HANDLER_TIMER_TRY,
-  HW_HANDLER_TIMER_PROBE,
+  HW_HANDLER_TIMER_PROBE, /* as TRY, but for a suspension for one principal: HwMissRecord.try */
   HW_HANDLER_TIMER_RECHECK,
   HW_HANDLER_TIMER_EXPECTED,
 };
@@ -151,10 +156,12 @@ struct _HwHandler
 
 typedef enum
 {
-  HW_STEP_ASIDE,    /* of phase `pre`: its turn has not come */
-  HW_STEP_QUEUED,   /* in its queue */
-  HW_STEP_READY,    /* to be called as soon as the dispatcher has room */
-  HW_STEP_WITHHELD, /* the transport keeps its last room for other principals or for a probe */
+  HW_STEP_ASIDE,  /* of phase `pre`: its turn has not come */
+  HW_STEP_QUEUED, /* in its queue */
+  HW_STEP_READY,  /* to be called as soon as the dispatcher has room */
+  /* Ready, but its principal has overdue calls, and the last calls that the transport allows are
+   * kept for other principals or for a probe. */
+  HW_STEP_WITHHELD,
   HW_STEP_CALLED,
   HW_STEP_DONE,
   HW_STEP_GONE, /* the handler left early: an error once this step has its turn */
@@ -238,6 +245,9 @@ struct _HwStep
  *
  * In phase `pre`, a step enters its queue only when its turn comes. HwPending keeps the events in
  * order there, and a handler can publish from within its call.
+ *
+ * A chain with `is_copy` has one step, whose verdict is ignored. It carries a probe, in either
+ * phase, or a call that deadlocks.c has left open.
  */
 struct _HwChain
 {
@@ -366,11 +376,14 @@ gboolean hw_suspension_applies (const HwHandler *self, const HwPrincipal *princi
 /* The event of @self does not wait for the handler (decisions 96, 97). */
 gboolean hw_suspension_passes (const HwStep *self);
 void hw_suspension_keep (HwHandler *self, HwEvent *event);
+/* Removes miss records until at most @max are left. A suspension ends with its record. */
 void hw_suspension_trim (HwHandler *self, guint max, HwInstant now);
 void hw_suspension_end (HwHandler *self, HwHandlerState state);
 /* Counts a missed deadline for the principal of @event, which may suspend the handler. @is_hanging:
  * the handler has answered for no principal during the whole timeout. */
 void hw_suspension_note_miss (HwHandler *self, HwEvent *event, gboolean is_hanging, HwInstant now);
+/* Notes that the call of @step has come back in time, even as an error. That ends a suspension for
+ * the principal of its event, and a suspension for all. */
 void hw_suspension_note_answer (HwStep *step, HwInstant now);
 /* See hw_handler_answered_late(). */
 void hw_suspension_note_late_answer (HwHandler *self,
@@ -404,10 +417,16 @@ void hw_chain_post (HwChain *self, HwInstant now);
 /* Lets each follower in HwDispatcher.woken act on the new results of its managers, until that list
  * is empty. */
 void hw_chain_run_woken (HwDispatcher *dispatcher, HwInstant now);
+/* Ends @self with @verdict and lets its chain go on, which may free the chain. @event (with the
+ * handler's new data) and @reason are (transfer full) (nullable). */
 void hw_chain_end_step (
   HwStep *self, HwVerdict verdict, HwEvent *event, char *reason, HwInstant now);
+/* Ends @self at its deadline, which may free its chain. The timeout counts towards a suspension
+ * only if the handler is the cause of the delay. */
 void hw_chain_time_out_step (HwStep *self, HwInstant now);
-/* Begins at the tail, so that no step comes to the head on the way. A step may take others with it,
+/* Ends the steps in @queue, whose handler has ended.
+ *
+ * Begins at the tail, so that no step comes to the head on the way. A step may take others with it,
  * such as those of one publish that is denied. A step that is over can only be the head, of a chain
  * that goes on at another handler. */
 void hw_chain_lose_steps (HwHandlerQueue *queue, HwInstant now);

@@ -256,6 +256,8 @@ hw_suspension_probe (HwMissRecord *record, HwInstant now)
   gsize size = record->passed != NULL ? hw_event_get_size (record->passed) : 0;
   HwCallRoom room = hw_handler_get_room (self, record->principal, size);
 
+  /* The default timeout equals TRY_US. With the extra microsecond, a call that is made now reaches
+   * its deadline before the next probe is due. */
   set_probe (record, now.monotonic_us + TRY_US + 1);
   if (hw_handler_get_room (self, record->principal, 0) < HW_CALL_ROOM_FOR_PROBE)
     return;
@@ -308,8 +310,8 @@ hw_suspension_note_late_answer (HwHandler *self,
     note_late_answer_for (record, was_copy, now);
   if (self->state != HW_HANDLER_SUSPENDED)
     return;
-  /* If no event is left to probe with, resume the handler on trial. Its earlier misses still count,
-   * so the next miss suspends it again. */
+  /* If no event is left to probe with, resume the handler on trial. `misses.silent` stays full, so
+   * the handler is suspended again as soon as it hangs for one more timeout. */
   if (self->passed == NULL && self->n_unfinished == 0)
     resume (self, now);
   else if (!was_copy)

@@ -88,6 +88,7 @@ hw_upstream_follow (HwUpstream *self, HwChain *chain)
   if (chain->steps[chain->n_steps - 1].handler->priority <= self->results[0].priority)
     return;
   chain->upstream = g_rc_box_acquire (self);
+  /* Only a serial chain waits for the managers before a step, so even a single step is serial. */
   chain->is_serial = TRUE;
   chain->follower = g_new0 (HwFollower, 1);
   chain->follower->link.data = chain;
