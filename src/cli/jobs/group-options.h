@@ -18,7 +18,8 @@ typedef struct
   char *retry_delay;
 
   /* Only `headway group` has the following options. `headway work` lacks them, so that starting a
-   * worker cannot undo a change of these settings. */
+   * worker cannot undo a change of these settings. Its own --timeout is a different option, which
+   * applies only to that worker. */
   char *max_running;
   char *max_running_per_queue;
   char *rate;

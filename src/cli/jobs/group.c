@@ -195,7 +195,8 @@ hw_cli_groups_say_replaced (HeadwayClient *client, const char *bus, const char *
       _ ("a group with --newest-only does not retry a job whose topic has had a newer one"));
 }
 
-/* Returns: (transfer full): the limits of @group as options, and why its jobs wait. */
+/* Returns: (transfer full): the last column of the table, which has the rare counters of @group,
+ * why its jobs wait, and its limits as options. */
 static char *
 describe_limits (GVariant *group)
 {
@@ -338,7 +339,8 @@ hw_cli_groups_say_deleted (guint64 n_jobs)
 
 #define N_COLUMNS 10
 
-/* The names are aligned left and the numbers right. The last column is free text. */
+/* The names are aligned left and the numbers right. The last column is free text. headwayd
+ * counts discarded jobs as done, but the column DONE leaves them out. */
 static void
 append_table (GVariant *groups, gboolean has_bus, GString *table)
 {

@@ -10,7 +10,7 @@ G_BEGIN_DECLS
 
 /* Appends an array of the objects that `GET /bus/{bus}/groups/{group}` returns. */
 void hw_cli_groups_append_json (GVariant *groups, GString *json);
-/* Appends a newline and one line for each group. */
+/* Appends one line for each group, with a newline before each line instead of after it. */
 void hw_cli_groups_append_summary (GVariant *groups, GString *text);
 /* Returns the jobs that are waiting, in flight, retrying or failed, summed over the groups. */
 guint64 hw_cli_groups_count_unfinished (GVariant *groups);

@@ -14,8 +14,8 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-/* Each group of a bus can have a job for the same id. A page must have room for far more jobs than
- * that, because fetch_page() drops the jobs of its last id. */
+/* A bus has at most GROUPS_MAX groups, and each can have a job for the same id. PAGE_JOBS must be
+ * far larger, because fetch_page() drops the jobs of the last id of a page. */
 #define GROUPS_MAX 256
 #define PAGE_JOBS  8192
 
@@ -36,9 +36,9 @@ typedef struct
   char **buses;
   GHashTable *queues; /* borrowed likewise: bus (borrowed) → HwRunQueue (owned, nullable) */
   HwCliJobTable table;
-  guint64 last_id; /* the last id that was printed */
-  guint n_ids;     /* how many different ids were printed */
-  gboolean has_answer;
+  guint64 last_id;     /* the last id that was printed */
+  guint n_ids;         /* how many different ids were printed */
+  gboolean has_answer; /* some bus has answered a request for jobs without an error */
   int status;
 } List;
 

@@ -12,9 +12,10 @@ typedef struct
   const char *bus;    /* nullable: all buses with jobs */
   const char *group;  /* nullable */
   GVariant *selector; /* of headway_client_list_jobs() */
-  guint n_ids;
-  guint n_last; /* 0: no limit */
-  /* More than the group is selected, so the counters of the groups do not describe the list. */
+  guint n_ids;        /* how many ids the user has named */
+  guint n_last;       /* the value of --last; 0: no limit */
+  /* Jobs are selected by id, state, topic or principal, so the counters of the groups do not
+   * describe the list. */
   gboolean is_narrowed;
   gboolean all; /* the table need not fit on the screen */
   gboolean json;

@@ -16,15 +16,15 @@
 
 #define CELL_WIDTH_MIN    6
 #define COMMAND_WIDTH_MIN 37 /* with its ellipsis */
-/* A TEXT cell keeps the common prefix of its column if at least this many cells of the rest fit
- * beside it. */
+/* A TEXT cell keeps the common prefix of its column if that leaves at least this width for the rest
+ * of its text. */
 #define DIFFERENCE_WIDTH 12
 
 typedef enum
 {
-  FIXED,
-  NAME, /* the common prefix of names says little, so it is cut first */
-  TEXT,
+  FIXED, /* has the weight 0, so it is not narrowed to make room */
+  NAME,  /* the common prefix of names says little, so it is cut first */
+  TEXT,  /* keeps its first characters when its common prefix is cut */
 } Kind;
 
 typedef struct
@@ -41,8 +41,8 @@ typedef struct
   const Spec *spec; /* static */
   GPtrArray *cells; /* owned: a text (owned) for each job */
   char *common;     /* owned: the prefix that most of the cells share */
-  guint full_width;
-  guint width;
+  guint full_width; /* of the widest cell, or of the heading */
+  guint width;      /* what fit() has left of `full_width` */
 } Column;
 
 static const Spec job_specs[] = {
@@ -118,7 +118,7 @@ is_uniform (const Column *self)
 }
 
 /* Returns a rank for fit(), which narrows the column with the highest one. 0 means that the column
- * cannot be narrowed. */
+ * cannot be narrowed. The `+ 1` is for the ellipsis that replaces the common prefix. */
 static guint
 get_pressure (const Column *self)
 {
@@ -159,8 +159,9 @@ fit (GPtrArray *columns, guint width)
   return width - MIN (total, width);
 }
 
-/* Appends the cell of @row, cut to @limit and padded to @width. The common prefix of the column is
- * elided before the end of the text is cut. */
+/* Appends the cell of @row, cut to @limit and padded to @width, which is 0 for no padding. The
+ * common prefix of the column is elided before the end of the text is cut. Each `+ 1` is for the
+ * ellipsis. */
 static void
 append_shortened (GString *line, const Column *column, guint row, guint width, guint limit)
 {
@@ -217,8 +218,9 @@ append_cells (GString *line, GPtrArray *columns, guint n_columns, guint row)
 
 /* --- A terminal ------------------------------------------------------------------------------ */
 
-/* Appends the table for the commands of `headway run`. A remark follows its command like a shell
- * comment, in the room that the command leaves. */
+/* Appends the table for the commands of `headway run`. The first column, QUEUE, is left out if all
+ * jobs are in one queue. A job's remark, such as what it waits for, follows the command like a
+ * shell comment. The command is cut to make room for it, but not below COMMAND_WIDTH_MIN. */
 static void
 append_commands (const HwCliJobTable *self, GString *out, GPtrArray *jobs)
 {
@@ -247,9 +249,10 @@ append_commands (const HwCliJobTable *self, GString *out, GPtrArray *jobs)
     }
 }
 
-/* Removes the columns that have the same value in every row. Appends those values to @shared,
- * except for the note, which may be long and goes to @note. A table with a single job keeps its
- * topic, data and note, because they show what the job is. */
+/* Removes the columns that have the same value in every row, other than ID and STATE. Appends those
+ * values to @shared, except for the note, which may be long and goes to @note. A table with a
+ * single job keeps its topic, data and note (the facts from HW_CLI_JOB_TOPIC on), because they show
+ * what the job is. */
 static void
 remove_uniform (GPtrArray *columns, GString *shared, GString *note)
 {

@@ -272,6 +272,7 @@ dup_hold (GVariant *job)
     return g_strdup_printf (_ ("waits until %s"), time);
   if (!hw_json_slice_get_member (hw_json_slice_of (meta), "after", &after) || after.length < 3)
     return NULL;
+  /* `after` is a JSON array of ids. Show it without its brackets. */
   time = g_strndup (after.text + 1, after.length - 2);
   return g_strdup_printf (_ ("waits for job %s"), time);
 }

@@ -65,6 +65,7 @@ change (HwCli *cli, const Options *options, gboolean is_retry)
 
   g_variant_lookup (options->selector, "states", "^a&s", &states);
   g_variant_dict_remove (&any_state, "states");
+  /* Fetch the present states of the named jobs, to explain later why some were not changed. */
   if (options->ids->len > 0)
     before = headway_client_list_jobs (hw_cli_get_client (cli), bus,
                                        g_variant_dict_end (&any_state), NULL, NULL);
@@ -194,6 +195,7 @@ run (HwCli *cli,
     { "all", 0, 0, G_OPTION_ARG_NONE, &options.all,
       options.is_list ? N_ ("Jobs in every state, finished ones too")
                       : N_ ("All jobs of the bus, or of --group") },
+    /* Only `headway jobs` has --last. For the other commands, NULL ends the array here. */
     { options.is_list ? "last" : NULL, 'n', 0, G_OPTION_ARG_STRING, &options.last_text,
       N_ ("Only the newest NUMBER jobs"), N_ ("NUMBER") },
     { NULL },

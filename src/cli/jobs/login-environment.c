@@ -22,7 +22,7 @@ struct _HwCliLoginEnvironment
   GDBusConnection *connection; /* owned, nullable */
   char **current;              /* owned, nullable: the environment of the manager */
   char **unset;                /* owned: UnsetEnvironment=; NULL until the unit has been read */
-  gboolean follows[G_N_ELEMENTS (names)];
+  gboolean follows[G_N_ELEMENTS (names)]; /* whether jobs get the manager's value */
   gboolean has_warned;
   gint64 pause_end_us;
 };

@@ -10,7 +10,7 @@
 #include <glib/gi18n.h>
 
 #define PAGE_JOBS 1000
-#define STEP_IDS  256
+#define STEP_IDS  256 /* the samples that one request checks */
 #define NAMED_MAX 10
 
 typedef struct
@@ -27,7 +27,7 @@ struct _HwCliUnclaimed
   GArray *samples;    /* owned, of Sample: in the order of their ids */
   gint64 deadline_us; /* 0: none */
   guint64 last_id;    /* the last event that was noted */
-  gboolean has_group; /* the bus has a group, so later events are not noted */
+  gboolean has_group; /* a listed job has belonged to a group */
 };
 
 HwCliUnclaimed *
@@ -129,14 +129,17 @@ hw_cli_unclaimed_update (HwCliUnclaimed *self)
         }
     }
   while (n_jobs == PAGE_JOBS && !self->has_group && has_time (self));
+  /* If there is no sample, no event was seen waiting for the first group, so there is nothing to
+   * complete. */
   if (self->has_group && self->samples->len > 0)
     note_log (self);
   return !self->has_group;
 }
 
-/* Whether the event of @sample has become a job, according to the list @jobs. Once an event has
- * left the bus, its state is `unknown` whether or not it was a job, so the filters of the groups
- * decide then. @groups: (nullable): the groups that the caller may see. */
+/* Whether the event of @sample has become a job, according to the list @jobs, which omits the
+ * events that no group has taken. But once an event has left the bus, it is listed as `unknown`
+ * whether or not it was a job. The filters of @groups, (nullable), decide then. If the caller can
+ * see no group, such an event counts as taken. */
 static gboolean
 is_taken (const Sample *sample, GVariant *jobs, GVariant *groups)
 {
@@ -187,6 +190,8 @@ hw_cli_unclaimed_report (HwCliUnclaimed *self)
 
   if (self->samples->len == 0)
     return FALSE;
+  /* hw_cli_unclaimed_update() reads the bus only once it has seen a job of a group. It has seen
+   * none if the group took no event, or finished its jobs between two updates. */
   if (!self->has_group)
     note_log (self);
   groups = headway_client_list_groups (self->client, self->bus, NULL, NULL);

@@ -25,6 +25,7 @@ hw_cli_list_queue_groups (HwCli *cli, const char *bus)
   return groups != NULL && g_variant_n_children (groups) > 0 ? g_steal_pointer (&groups) : NULL;
 }
 
+/* `*` matches one segment. A final `.*` matches one or more, but a lone `*` does not. */
 static gboolean
 matches_pattern (const char *pattern, const char *topic)
 {
@@ -70,6 +71,8 @@ hw_cli_groups_take (GVariant *groups, const char *topic, const char *type)
   return FALSE;
 }
 
+/* headwayd lists only the groups in which the caller may work. So the list is certain to be
+ * complete only if the caller may work on all topics of @bus. */
 static gboolean
 sees_all_groups (HwCli *cli, const char *bus)
 {

@@ -15,9 +15,12 @@
 #define SLOW_MS        1000
 
 /* With KillMode=mixed only the worker gets SIGTERM, so its jobs can finish. After= makes the worker
- * stop before headwayd, which has to receive their outcomes. Even exit status 2, a usage error,
- * causes a restart, because the command may be on a file system that is mounted later. Without
- * OOMPolicy=, systemd would stop the worker when the kernel kills one job for lack of memory. */
+ * stop before headwayd, which has to receive their outcomes. Without OOMPolicy=, systemd would stop
+ * the worker when the kernel kills one job for lack of memory.
+ *
+ * StartLimitIntervalSec=0 lets systemd restart the worker any number of times. It does so even
+ * after a usage error (status 2), because that is how the worker exits if it cannot find the
+ * command for its jobs, which may be on a file system that is mounted later. */
 #define TEMPLATE                                                                                   \
   "[Unit]\n"                                                                                       \
   "Description=Headway worker for group %s of bus %s\n"                                            \
@@ -44,7 +47,8 @@
 /* --- The text -------------------------------------------------------------------------------- */
 
 /* A colon separates the bus from the group. Neither name can contain one, so different groups never
- * get the same unit name. */
+ * get the same unit name. "~" is the only character of those names that systemd does not allow in
+ * the name of a unit, so it is escaped. */
 char *
 hw_cli_unit_dup_name (const char *bus, const char *group, GError **error)
 {
@@ -99,8 +103,9 @@ append_word (GString *line, const char *word, const char *doubled)
   g_string_append (line, is_plain ? "" : "\"");
 }
 
-/* Returns: (transfer full): the current directory as a normalized path. g_get_current_dir() prefers
- * $PWD, which may be relative or contain "..", and getcwd() is used in that case. */
+/* Returns: (transfer full): the current directory as an absolute path without "..", as
+ * WorkingDirectory= requires. g_get_current_dir() prefers $PWD, which need not have that form, and
+ * getcwd() is used in that case. */
 static char *
 dup_current_directory (void)
 {
@@ -264,13 +269,15 @@ hw_cli_unit_install (const char *name, const char *text, const char *notice, GEr
 
   if (g_mkdir_with_parents (folder, 0755) < 0)
     return set_file_error (folder, error);
-  /* The command line may hold secrets, and GLib may keep the mode of a file that it replaces. */
+  /* Only the user may read the file, because the command line may hold secrets. GLib may keep the
+   * mode of a file that it replaces, so change the mode of the old file first. */
   if (g_chmod (path, 0600) < 0 && errno != ENOENT)
     return set_file_error (path, error);
   if (!g_file_set_contents_full (path, text, -1,
                                  G_FILE_SET_CONTENTS_CONSISTENT | G_FILE_SET_CONTENTS_DURABLE, 0600,
                                  error))
     return FALSE;
+  /* `systemctl enable` also makes systemd reload its units. */
   if (run_systemctl ("enable", name, error) && await_systemctl ("restart", name, notice, error))
     return TRUE;
   g_prefix_error (error, _ ("%s was written, but may not be running: "), path);
@@ -308,7 +315,8 @@ hw_cli_unit_uninstall (const char *name, const char *notice, GError **error)
     return FALSE;
   if (g_unlink (path) < 0)
     return set_file_error (path, error);
-  /* This fails for a unit that is no longer loaded, which is the normal case. */
+  /* systemd would keep listing a failed unit. Ignore an error, because in the normal case the unit
+   * is no longer loaded. */
   run_systemctl ("reset-failed", name, NULL);
   return run_systemctl ("daemon-reload", NULL, error);
 }

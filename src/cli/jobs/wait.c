@@ -53,7 +53,7 @@ typedef struct
   gsize n_passed; /* how many ids the earlier steps had */
   Counts passed;  /* the outcomes of the jobs of those ids */
   HwCliBar bar;
-  HwCliUnclaimed *unclaimed; /* borrowed, nullable: NULL once the bus has a group */
+  HwCliUnclaimed *unclaimed; /* borrowed, nullable: NULL once a job of a group is seen */
   HwRunQueue *commands;      /* borrowed, nullable: set if the bus is a queue of `headway run` */
   gboolean has_given_up;
   /* The user has been told of a problem that affects the exit status only with --strict. */
@@ -226,7 +226,11 @@ show_progress (Wait *self, const guint64 *ids)
 /* --- Waiting --------------------------------------------------------------------------------- */
 
 /* Waits until the jobs of @ids are finished, or all selected jobs if @ids is NULL. Returns:
- * (transfer full) (nullable): the jobs, or NULL after printing an error. */
+ * (transfer full) (nullable): the jobs of @ids, or without @ids the failed jobs. NULL after
+ * printing an error.
+ *
+ * The request ends every REDRAW_MS and is repeated if there is something to do meanwhile: drawing
+ * the progress bar, sampling unclaimed events, or supervising the worker of a queue of commands. */
 static GVariant *
 await (Wait *self, const guint64 *ids, gsize n_ids)
 {
@@ -434,7 +438,7 @@ report_unmatched (const Wait *self, GVariant *groups)
 /* Whether a group may have lost jobs without counting them, between its descriptions @before and
  * @now. The flag `lost-unknown` shows the first such loss, but then stays set, so a further loss
  * shows only as a smaller total. A smaller total without the flag proves nothing, because `waiting`
- * can be an estimate. */
+ * can be an estimate. A smaller `done` always counts, because that counter otherwise only grows. */
 static gboolean
 has_gap (GVariant *before, GVariant *now)
 {
@@ -446,9 +450,9 @@ has_gap (GVariant *before, GVariant *now)
          hw_cli_dbus_get_number (now, "done") < hw_cli_dbus_get_number (before, "done");
 }
 
-/* Reports the jobs that were cancelled or lost during the wait. They are in no list of jobs, so
- * this compares the counters of the groups. @start: (nullable): the description of the bus at the
- * start. @was_unclaimed: whether its events were then waiting for the first group. */
+/* Reports the jobs that were cancelled or lost during the wait. await() returns only the failed
+ * jobs, so this compares the counters of the groups. @start: (nullable): the description of the bus
+ * at the start. @was_unclaimed: whether its events were then waiting for the first group. */
 static void
 report_counters (Wait *self, GVariant *start, gboolean was_unclaimed)
 {
@@ -692,8 +696,9 @@ await_given (Wait *self, GVariant *first, const Options *options)
   return HW_CLI_EXIT_OK;
 }
 
-/* Whether @listed was cancelled because `headway run --continue` gave its item to a new job. Its
- * row then has the id of the new job, so loading it fails. */
+/* Whether @listed was cancelled because `headway run --continue` gave its item to a new job. The
+ * item's row on disk (see run/record.h) then has the id of the new job, so loading it for @listed
+ * fails. */
 static gboolean
 is_replaced (Wait *self, GVariant *listed)
 {

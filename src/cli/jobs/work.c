@@ -37,8 +37,9 @@
 /* After this long, the user is told what the exit waits for. */
 #define FLUSH_SLOW_MS 1000
 
-/* How much of standard error and standard output goes into the reason of a failure. The two limits
- * leave room for the exit status in a reason of 4096 bytes. */
+/* How much of standard error and standard output goes into the reason of a failure. Together,
+ * REASON_ERRORS_MAX and REASON_OUTPUT_MAX leave room for the exit status in a reason of 4096 bytes.
+ * A line that such a limit cuts is dropped if less than SHORT_LINE_MAX bytes of it are left. */
 #define REASON_ERRORS_MAX 2048
 #define SHORT_LINE_MAX    128
 #define REASON_OUTPUT_MAX 1900
@@ -62,7 +63,7 @@ typedef struct
   guint postpone_ms;               /* the retry delay of the group, as last fetched */
   HwCliLoginEnvironment *login;    /* borrowed, nullable, outlives self */
   gint64 shutdown_us;              /* monotonic: when a shutdown has ended the jobs, or 0 */
-  guint n_postponing;
+  guint n_postponing;              /* Postponement requests that have no answer yet */
   guint n_signals;
   guint n_inquiries; /* Inquiry requests that have no answer yet */
   guint give_up_source;
@@ -74,7 +75,7 @@ typedef struct
   gboolean is_taking;
   gboolean is_cut_short; /* the worker no longer waits for its jobs to finish */
   gboolean is_flushing;
-  gboolean was_open;
+  gboolean was_open;   /* the worker has joined its group at least once */
   gboolean is_waiting; /* the user has been told that the connection is lost */
   /* The group was deleted. This is reported last, when all jobs have ended. */
   gboolean is_deleted;
