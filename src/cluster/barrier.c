@@ -419,6 +419,7 @@ hw_barrier_serve (HwBarrier *self)
   self->n_terms = self->leader->n_terms;
   self->start_us = g_get_monotonic_time ();
   self->last_row = request->last_row;
+  /* The operations on scheduled events are the last public ones in HwOperationId. */
   self->kind = operation >= HW_OPERATION_DESCRIBE_SCHEDULED ? HW_ROWS_FUTURE : HW_ROWS_READY;
   if (operation == HW_OPERATION_PUT_GROUP && target != NULL && *target != '\0')
     hw_leader_probe (self->leader, target, on_probed, self);

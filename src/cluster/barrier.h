@@ -37,12 +37,12 @@ struct _HwBarrier
 
   /* These are used by hw_barrier_confirm(). */
   void (*confirmed) (gboolean is_empty, gpointer user_data);
-  guint64 refresh;
-  guint64 n_jobs;
+  guint64 refresh; /* see hw_member_refresh() */
+  guint64 n_jobs;  /* `n_jobs` of the Tally when the confirmation began */
 
   /* These are used by a request that cancels jobs or scheduled events. */
-  HwReplyTo step;
-  HwInboxPass seen;
+  HwReplyTo step;   /* gets the engine's reply to each step; `total` is their sum */
+  HwInboxPass seen; /* the last pass that the request has waited for */
   guint n_steps;
   guint64 next_event; /* the next index in `published` of the ingester, plus its `n_forgotten` */
   gint64 progress_us;
@@ -51,7 +51,8 @@ struct _HwBarrier
 
 /* Like hw_engine_request(), but first waits for the inbox if the request depends on it. */
 void hw_barrier_serve (HwBarrier *self);
-/* Like hw_reply_to_cancel(). */
+/* Ends a long poll without a reply, whether it waits here or in the engine. Returns: FALSE if it
+ * waits in neither place. */
 gboolean hw_barrier_cancel (HwBarrier *self);
 
 /* Whether @reply, (nullable), says that no job is left. Such a reply must not be sent until

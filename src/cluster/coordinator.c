@@ -5,7 +5,7 @@
 
 #include "cluster/survey.h"
 
-/* Mail that is delivered in one turn of the main loop. */
+/* The maximum number of messages that are delivered in one turn of the main loop. */
 #define TURN_MAIL 256
 
 void
@@ -134,6 +134,7 @@ hw_coordinator_take_answer (HwCoordinator *self,
 {
   HwLeader *leader = member->leader;
 
+  /* In HwQueryKind, the queries of a member come before those of its leader. */
   if (kind < HW_QUERY_CLAIM)
     hw_member_take_answer (member, result, refusal);
   if (leader == NULL || self->machine->session == NULL)

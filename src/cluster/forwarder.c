@@ -52,6 +52,7 @@ hw_forwarder_init (HwForwarder *self, HwMailbox *mailbox)
     .suffix = g_strdup_printf ("/%08x", g_random_int ()),
   };
   hw_random_fill (&self->last_number, sizeof self->last_number);
+  /* Calls are ordered by their numbers, so the counter must never wrap around. */
   self->last_number /= 2;
 }
 
@@ -253,6 +254,7 @@ has_leader (const Call *self)
          self->leader->member->machine->session != NULL;
 }
 
+/* Queues the call until its bus has a leader, and asks the database for one. */
 static void
 hold (Call *self)
 {
@@ -700,6 +702,8 @@ find_obstacle (Call *self, const GError *trouble)
                          : hw_error_new_unstored (HW_STORE_AWAY, "the bus has no leader");
 }
 
+/* Whether a call that was sent can expect no reply: the session of this machine or of the leader
+ * has ended, or the call is overdue while the database is unavailable. */
 static gboolean
 is_lost (const Call *self, const GError *trouble)
 {
@@ -799,6 +803,7 @@ check_caller (Call *self)
     return error;
   present =
     g_variant_ref_sink (hw_caller_export (&self->caller, log->system, &engine->rights, log, ""));
+  /* The last member of HW_CALLER_TYPE has the permitted topics. */
   before = g_variant_get_child_value (saved, g_variant_n_children (saved) - 1);
   after = g_variant_get_child_value (present, g_variant_n_children (saved) - 1);
   return g_variant_equal (before, after)

@@ -14,7 +14,7 @@ G_BEGIN_DECLS
  */
 typedef struct
 {
-  GArray *commits; /* owned: of the struct in history.c, the oldest first */
+  GArray *commits; /* owned: Commit, see history.c; the oldest first */
   guint64 pending; /* the number of the last scheduled event, when the commit in progress began */
 } HwCommitHistory;
 

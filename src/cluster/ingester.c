@@ -33,7 +33,7 @@ typedef struct
   guint64 newest;
   guint blocked_from; /* the first `place` that must wait; no later row may pass it */
   gboolean lacks_room;
-  gboolean is_filling;
+  gboolean is_filling; /* take_rows() may still add rows, so the lane must not be freed */
   gboolean has_progress;
 } Lane;
 
@@ -185,9 +185,9 @@ name_record (guint64 number)
   return g_strdup_printf (" inbox %" G_GUINT64_FORMAT, number);
 }
 
-static void
 /* Marks the row as refused. It stays in the inbox with @error as the reason, and is not tried
  * again. */
+static void
 set_aside (Row *self, const GError *error)
 {
   HwLeader *leader = self->leader;
@@ -204,6 +204,8 @@ set_aside (Row *self, const GError *error)
              leader->member->log->name, word);
 }
 
+/* Implements `is_wanted` of the batch. A row is not appended once its term has ended or an earlier
+ * row of its principal has to wait, which keeps the rows in order. */
 static gboolean
 is_wanted (HwBatch *batch, HwLog *log)
 {
@@ -388,7 +390,8 @@ hand_over (HwLeader *leader, Lane *lane, guint64 number, const HwCaller *caller,
   return !lane->lacks_room;
 }
 
-/* Returns: FALSE if the row waits for room. */
+/* Publishes the row in @answer, or hands it to the schedule. fetch_inbox() in inbox.sql describes
+ * the text and the facts of a row. Returns: FALSE if the row waits for room. */
 static gboolean
 publish (HwLeader *leader, Lane *lane, const HwAnswer *answer)
 {

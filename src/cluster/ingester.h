@@ -50,8 +50,8 @@ typedef struct
 typedef struct
 {
   HwInboxScan scans[HW_N_ROW_KINDS];
-  HwRowKind asked;
-  GHashTable *lanes;   /* owned: name of a principal → the struct in ingester.c (owned) */
+  HwRowKind asked;     /* the kind of rows in the last query */
+  GHashTable *lanes;   /* owned: name of a principal → Lane (owned), see ingester.c */
   GHashTable *skipped; /* owned: the topics that fetch_inbox() in inbox.sql is to skip */
   guint64 oldest_skipped;
   gint64 skipped_until_us;

@@ -28,6 +28,7 @@ typedef struct
 /* A bus that gets reports. */
 typedef struct
 {
+  /* put_reports() in inbox.sql answers with these numbers. */
   enum
   {
     TARGET_OPEN,

@@ -69,7 +69,7 @@ struct _HwLeader
   gint64 next_share_us;
   gboolean has_news;       /* the other machines must hear of new backlogs after the commit */
   gboolean has_reports;    /* likewise of new reports in the inboxes */
-  gboolean has_copied_all; /* of a bus that moves in */
+  gboolean has_copied_all; /* all records of a bus that moves in have been copied */
 
   HwIngester ingester;
   HwKeyLookup keys;

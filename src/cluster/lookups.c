@@ -29,7 +29,7 @@ typedef struct
 {
   HwLookups *lookups; /* borrowed, owns self */
   char *name;         /* owned */
-  guint n_queries;    /* when it began */
+  guint n_queries;    /* `n_queries` of the lookups when the request began to wait */
   HwLookupDone done;
   gpointer user_data; /* owned by `done` */
   HwLookup lookup;

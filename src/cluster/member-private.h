@@ -44,7 +44,8 @@ gboolean hw_member_take_batches (HwMember *self, HwAppend *append);
 void hw_member_refuse_all (HwMember *self, const GError *error);
 /* The database works, but takes no events of this bus for now. */
 void hw_member_pause_bus (HwMember *self, const char *cause);
-/* Builds the query that appends @rows and @records. @events: the events in @rows. */
+/* Builds the query that appends @rows and @records. @n: the last id in @rows. @events: the events
+ * in @rows. @new_state: the `state` that the bus gets in the table headway.bus. */
 HwQuery *hw_member_ask_append (HwMember *self,
                                guint64 n,
                                const GArray *rows,

@@ -6,14 +6,18 @@
 #include "base/error.h"
 #include "cluster/schema-text.h"
 
-/* The three numbers that the top of schema.sql explains. */
+/* headway.version() must return exactly PROTOCOL. TABLES and FUNCTIONS are the revisions that our
+ * schema.sql installs. The top of sql/tables.sql says when to raise each number. */
 #define PROTOCOL  5
 #define TABLES    G_STRINGIFY (HW_SCHEMA_REVISION)
 #define FUNCTIONS "8"
 
 #define OTHER_DATABASE ", or name another database in the setting cluster"
 
-/* This reads the catalog and not its caches, because another machine may just have changed it. */
+/* Classifies the schema as missing, foreign (not created by Headway), numbered or unnumbered. An
+ * unnumbered schema has revision 5, the last one without the table `revision`. The query reads the
+ * catalog tables and not the server's caches of them, because another machine may just have changed
+ * the schema. */
 static const char find_schema[] =
   "SELECT CASE WHEN count (c.oid) = 0 THEN 'missing'"
   " WHEN NOT EXISTS (SELECT FROM pg_proc WHERE pronamespace = min (n.oid) AND proname = 'version')"
@@ -43,10 +47,11 @@ check_protocol (HwSession *session, GError **error)
   return FALSE;
 }
 
-/* Runs schema.sql if @may_change is set. If an existing schema cannot be updated, the session goes
- * on with its old revision, so a user who may not change the schema need not wait for the
- * administrator. The revisions before 7 support everything except jobs, but revision 5 requires two
- * servers. @revision: of the schema; 0 if it is missing. */
+/* Runs schema.sql if @may_change is set. If the user lacks the privileges to update an existing
+ * schema, or open transactions keep it busy, the session goes on with the old revision, so that
+ * nobody has to wait for the administrator. Any other error is UNAVAILABLE, and fails the
+ * connection. The revisions before 7 lack jobs, and revision 5 works only with a synchronous
+ * standby. @revision: of the schema; 0 if it is missing. */
 static gboolean
 run_script (HwSession *session, gboolean may_change, guint revision, GError **error)
 {
@@ -68,6 +73,7 @@ run_script (HwSession *session, gboolean may_change, guint revision, GError **er
   if (cause != NULL && cause->code == HW_ERROR_BUSY)
     g_message ("the migration has given way, because %s", cause->message);
   session->revision = revision;
+  /* If the script has failed, the transaction that it began is still open. */
   if (PQtransactionStatus (session->connection) == PQTRANS_IDLE)
     return TRUE;
   done = hw_session_ask (session, "ROLLBACK", error);

@@ -7,10 +7,11 @@ G_BEGIN_DECLS
 
 #define HW_MIGRATION_ADVICE "run schema.sql of this version as the owner of the schema headway"
 
-/* Creates the schema `headway`, or brings it up to date, in one transaction. A schema that Headway
- * has not created, or that is too new for this version, is refused and left as it is. Without
- * @may_change, this only finds out the revision, and fails with NO_SUCH_BUS if there is no schema.
- * Blocks. */
+/* Creates the schema `headway` or brings it up to date, in one transaction, and sets the `revision`
+ * of @session. Blocks. A schema that Headway has not created, or that has another protocol version,
+ * is refused. A schema of a later revision is used as it is, and so is an older one that the user
+ * may not change or that open transactions keep busy. Without @may_change, nothing is changed, and
+ * a missing schema is the error NO_SUCH_BUS. */
 gboolean hw_migration_run (HwSession *session, gboolean may_change, GError **error);
 
 G_END_DECLS

@@ -10,8 +10,8 @@
 /* The cluster looks after deadlines at this interval. */
 #define TICK_MS 200
 
-/* The pause between attempts to connect doubles up to the first limit while publishers may be
- * waiting, and up to the second otherwise. */
+/* The pause between attempts to connect doubles up to BACKOFF_IDLE_US. It is at most
+ * BACKOFF_BUSY_US for WAIT_US after `wanted_us`, because clients may then be waiting. */
 #define BACKOFF_MIN_US  (100 * G_TIME_SPAN_MILLISECOND)
 #define BACKOFF_BUSY_US G_USEC_PER_SEC
 #define BACKOFF_IDLE_US (5 * G_USEC_PER_SEC)
@@ -68,6 +68,7 @@ hw_cluster_set_trouble (HwCluster *self, const char *cause)
 
       if (log->options.storage != HW_STORAGE_CLUSTER)
         continue;
+      /* Once the outage has lasted for WAIT_US, readers stop waiting for the database too. */
       if (cause != NULL)
         hw_log_note_outage (log, g_get_monotonic_time () - self->trouble_us >= WAIT_US);
       else
@@ -75,6 +76,8 @@ hw_cluster_set_trouble (HwCluster *self, const char *cause)
     }
 }
 
+/* Drops all that depended on the connection. Each member has to call enter() in log.sql on the next
+ * one, to compare its position with the database again. */
 static void
 forget_queries (HwCluster *self)
 {
@@ -118,6 +121,7 @@ hw_cluster_on_lost (gpointer data, const GError *cause)
     self->next_read_us = g_get_monotonic_time () + REREAD_US;
   self->lost_us = g_get_monotonic_time ();
   self->backoff_us = CLAMP (2 * self->backoff_us, BACKOFF_MIN_US, BACKOFF_IDLE_US);
+  /* This error comes from hw_migration_run(), and means that the database has no schema. */
   if (g_error_matches (cause, HW_ERROR, HW_ERROR_NO_SUCH_BUS))
     hw_lookups_deny_all (&self->lookups);
   forget_queries (self);

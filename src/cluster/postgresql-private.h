@@ -36,14 +36,15 @@ struct _HwCluster
   HwPendingQuery
     pending[HW_LINK_QUERIES_MAX]; /* in the order of their answers; a free place has no member */
   guint n_pending;
-  gboolean has_read;     /* the last query on this connection was a read */
-  gboolean must_ask_all; /* also the members that are not active */
-  /* Counts the calls of ask_members() while `must_ask_all` is set. */
+  gboolean has_read; /* the last query on this connection was a read */
+  /* Idle members have to be asked for queries too. Each tick sets this flag. */
+  gboolean must_ask_all;
+  /* Counts the calls of ask_members() with that flag; every fourth includes the idle members. */
   guint n_choices;
   gboolean has_exchanged;  /* the last query was that of the mailbox */
   gboolean has_new_schema; /* the schema has been migrated, so reconnect to use it */
   gint64 trouble_us;       /* when the database went away */
-  gint64 wanted_us;        /* the same, or when a client has last needed it since then */
+  gint64 wanted_us;        /* when a client last needed the database, or `trouble_us` if later */
   gint64 lost_us;          /* when the last connection or attempt failed */
   gint64 backoff_us;
   gint64 next_look_us;
@@ -51,9 +52,9 @@ struct _HwCluster
   gint64 next_read_us;
   gint64 next_save_us;
   guint tick_id;
-  guint check_id;
+  guint check_id;       /* the timer that sets `must_check`; 0 without a database in the settings */
   gboolean must_check;  /* the local buses must be checked for names of cluster buses */
-  GHashTable *suspects; /* owned: the names of the buses that may have a `conflict` */
+  GHashTable *suspects; /* owned: the names that may denote both a local and a cluster bus */
   char *node;           /* owned, nullable: the setting cluster-node */
 };
 
@@ -83,9 +84,11 @@ void hw_cluster_on_connected (gpointer data);
 void hw_cluster_interrupt (HwCluster *self, const char *cause);
 void hw_cluster_on_lost (gpointer data, const GError *cause);
 void hw_cluster_disconnect (HwCluster *self);
+/* Drops the members that have reached HW_MEMBER_GONE, with their leaders. */
 void hw_cluster_remove_gone (HwCluster *self);
-/* A machine without a bus of the cluster connects only to look at the names of those, and leaves
- * the schema alone. */
+/* Call this when something needs the database. It connects, and starts the tick, which disconnects
+ * again when no member, read, lookup or check of names is left. A machine without members connects
+ * only for the names of cluster buses, and does not migrate the schema. */
 void hw_cluster_activate (HwCluster *self);
 
 /* --- postgresql-queries.c --------------------------------------------------------------------- */

@@ -194,6 +194,8 @@ hear (HwCluster *self, const char *name, guint64 last_id)
     hw_member_hear (member, last_id);
 }
 
+/* @text is for the mailbox, or is the name of a bus with its new last id. A name without an id
+ * means that the member has to fetch the state of the bus anyway. */
 void
 hw_cluster_on_notified (gpointer self, const char *text)
 {

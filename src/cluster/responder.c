@@ -7,10 +7,11 @@
 #include "base/error.h"
 #include "cluster/barrier.h"
 
-/* Requests that one bus serves in a turn of the main loop. */
+/* The maximum number of requests that one bus serves in a turn of the main loop. */
 #define TURN_REQUESTS 64
 
-/* Once the unsent replies to an account have this size, its requests for lists are refused. */
+/* Once the unsent replies to an account have this size, its requests for lists are refused. A take
+ * is exempt; by the time of the check, its jobs are already leased. */
 #define REPLIES_MAX (4 * HW_REPLY_BYTES)
 
 typedef struct
@@ -29,7 +30,7 @@ typedef struct
   GVariant *denial; /* owned, nullable: sent instead of `reply` if jobs turn out to be left */
   HwMailKind reply_kind;
   GVariant *reply; /* owned, nullable */
-  HwClaim claim;   /* of `reply` */
+  HwClaim claim;   /* counts the reply in `replies` of the responder */
   HwCost charged;
 } Request;
 
@@ -39,6 +40,7 @@ hash_request (gconstpointer request)
   return (guint) ((const Request *) request)->mail->number;
 }
 
+/* The sender need not be compared, because each process numbers its calls from a random start. */
 static gboolean
 is_same_call (gconstpointer a, gconstpointer b)
 {
@@ -187,6 +189,7 @@ on_scheduled (HwBatch *batch, const GError *error, gpointer self)
            g_variant_new ("(xb)", batch->schedule.at_ms, batch->is_repetition));
 }
 
+/* Ends the long poll @self with an error, unless its reply is already on its way. */
 static void
 cancel (Request *self)
 {
@@ -211,6 +214,8 @@ hw_responder_review (HwResponder *self)
 
 /* --- Requests -------------------------------------------------------------------------------- */
 
+/* Reads the event to schedule, and starts the lookup of its idempotency key. With `replaces`, the
+ * key is only the name of a scheduled event, and needs no lookup. */
 static void
 parse_batch (Request *self, GVariant *value)
 {
@@ -254,6 +259,8 @@ take_notice (Request *self, HwBus *bus)
   request_free (self);
 }
 
+/* Releases the jobs of a take whose reply has reached no worker, so that they lose no attempt. If
+ * the take is still waiting, it is ended first. */
 static void
 recall (Request *self, HwBus *bus)
 {
@@ -284,6 +291,8 @@ serve (Request *self)
   HwEngine *engine = self->leader->member->machine->engine;
   HwBus *bus = self->leader->member->log->bus;
 
+  /* A cancellation must spare the events that were scheduled after it was made. It fails if it is
+   * so old that the history cannot tell which those are. */
   if (self->error == NULL && self->request.operation == HW_OPERATION_CANCEL_SCHEDULED &&
       !hw_commit_history_locate (&self->leader->history, &self->request))
     self->error = hw_leader_new_late_error ();
@@ -352,7 +361,10 @@ parse (Request *self)
     hw_request_deserialize (&self->request, request, &self->error);
   else
     parse_batch (self, request);
+  /* A recall finds the jobs of a take by this number, and the schedule orders the calls of one
+   * machine by it. */
   self->request.delivery = mail->number;
+  /* In such a request, `connection` carries the mark; see HW_MAIL_MARK_FORMAT. */
   if (self->request.connection != NULL && hw_request_changes_selection (&self->request))
     {
       char *at = (char *) g_steal_pointer (&self->request.connection);

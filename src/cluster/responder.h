@@ -15,7 +15,7 @@ G_BEGIN_DECLS
 typedef struct
 {
   HwMailbox *mailbox;     /* borrowed */
-  GHashTable *long_polls; /* owned: the set of the struct in responder.c (borrowed) */
+  GHashTable *long_polls; /* owned: the unanswered long polls (Request, borrowed), by number */
   HwLedger *replies;      /* owned: the bytes of unsent replies, by account */
   GQueue busy;            /* HwLeader (owned): the leaders whose `requests` are not empty */
   GQueue barriers;        /* HwBarrier (borrowed) */
@@ -29,7 +29,7 @@ void hw_responder_clear (HwResponder *self);
 void hw_responder_receive (HwResponder *self, HwMail *mail, HwLeader *leader);
 /* Serves some of the requests whose bus is ready for them. */
 void hw_responder_run (HwResponder *self);
-/* Ends the long polls of sessions that are not alive. */
+/* Ends the long polls of machines whose session was not alive at the last poll of the mailbox. */
 void hw_responder_review (HwResponder *self);
 
 G_END_DECLS

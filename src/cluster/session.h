@@ -8,13 +8,15 @@
 
 G_BEGIN_DECLS
 
+/* The current revision of the tables, and the first revision that supports each feature. */
 #define HW_SCHEMA_REVISION           10
 #define HW_SCHEMA_REVISION_TOPICS    10
 #define HW_SCHEMA_REVISION_CALENDARS 9
 #define HW_SCHEMA_REVISION_BUNDLES   8
 #define HW_SCHEMA_REVISION_JOBS      7
 
-/* A connection to one PostgreSQL server that is ready for the queries of query.h. */
+/* A connection to one PostgreSQL server that is ready for the queries of query.h. This is not the
+ * `session` of a machine, which is the row in the database that HwHeartbeat keeps alive. */
 typedef struct
 {
   PGconn *connection; /* owned */

@@ -149,6 +149,7 @@ hw_topics_select (GArray *rows, const HwRow *row, GBytes *keys)
   for (gsize i = 0; i < row->count; i++)
     {
       const char *end = strchr (line, '\n');
+      /* If most events match, the rest is appended as one row, without looking at its topics. */
       gboolean is_dense = n_selected > 4 + i / 2;
       char topic[HW_TOPIC_MAX + 1];
 
