@@ -12,6 +12,8 @@
 
 #define RETRY_MS 500
 
+/* A publish that is accepted only by the backlog of its topic has to leave keep-bytes /
+ * PRINCIPALS_DIVISOR free, for the principals with small backlogs. */
 #define PRINCIPALS_DIVISOR 4
 
 /* In a cluster, the leader shares the backlogs with the other machines. While their total is at

@@ -16,6 +16,7 @@ typedef struct _HwCapacity
   HwBatch *resumed;       /* borrowed, nullable: the deferred batch that is being published now */
 } HwCapacity;
 
+/* Adds @event, which has just entered the log, to `unshared_bytes`. */
 void hw_capacity_count (HwCapacity *self, const HwEvent *event);
 /* Publishes some of the deferred batches unless a scan is in progress. TRUE: call again. */
 gboolean hw_capacity_resume (HwGroups *groups, HwInstant now);

@@ -42,7 +42,7 @@ typedef struct _HwFlushes
 {
   GArray *released;    /* owned, of HwIdRange: events that no job needs */
   GPtrArray *obsolete; /* owned: names of records to delete */
-  gboolean is_saving;  /* hw_groups_save() takes the changes, because the bus moves to the disk */
+  gboolean is_saving;  /* hw_groups_save() is copying the records, and takes the changes */
   guint64 n_begun;
   guint64 n_answered;  /* the last flush whose commit has succeeded or failed */
   guint64 n_committed; /* the last flush whose commit has succeeded */

@@ -39,10 +39,10 @@ typedef enum
 typedef struct _HwCounters
 {
   guint64 n[HW_N_JOB_STATES];
-  guint64 n_discarded; /* the discarded failed jobs, which also count as done */
-  gboolean has_unknown_loss;
-  guint64 n_unreported; /* lost jobs that no worker has been told of */
-  gboolean has_unreported_loss;
+  guint64 n_discarded;          /* the discarded failed jobs, which also count as done */
+  gboolean has_unknown_loss;    /* jobs may have been lost that no counter includes */
+  guint64 n_unreported;         /* lost jobs that no worker has been told of */
+  gboolean has_unreported_loss; /* no worker has been told of the latest unknown loss */
   guint64 n_dropped_reports;
   guint64 n_unlogged[HW_N_TROUBLES];
   /* The first error of each kind that is not logged yet. */

@@ -268,6 +268,7 @@ hw_job_set_delivered (HwJob *self, gboolean is_delivered)
   hw_tasks_cancel (tasks, &self->task);
   if (!is_delivered)
     return;
+  /* After so long a wait, the record may have been written with the start time that changes now. */
   if (tasks->now.monotonic_us - self->started_us > HW_FLUSH_US)
     hw_job_touch (self);
   start_clocks (self);

@@ -127,6 +127,7 @@ hw_job_has_lease (const HwJob *self)
   return self->state == HW_JOB_IN_FLIGHT || self->state == HW_JOB_ACKED_LATE;
 }
 
+/* Whether @token was given out since the group was loaded. Tokens may wrap around. */
 static inline gboolean
 hw_jobs_have_issued (const HwJobs *self, guint32 token)
 {

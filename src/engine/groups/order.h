@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* The order of service: which queue of a group starts the next job, and which job that is. In a
  * group by principal, priorities count only within a queue, so nobody gains turns by them. In a
- * group by topic they also order the queues, and every ninth start ignores them. */
+ * group by topic they also order the queues. There, after eight consecutive starts have overtaken a
+ * less urgent job, one start ignores priorities, so that no job starves. */
 #pragma once
 
 #include "engine/groups/queue.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* HwGroup and HwGroups, the two structs that tie this folder together. Apart from the members noted
  * here, all state is in parts. Each part has a header that states its invariant, and only its own
- * file changes it once it has been allocated. A file includes the parts that it uses, which are all
- * above it here:
+ * file changes it once it has been allocated. A file includes the parts that it uses, which are in
+ * its own row or above it. Only forgotten.c also reads the state of scan and take:
  *
  *   receipt, ranking, unfinished, selection      data structures that know no group
  *   costs, changes, counters, reasons            bookkeeping
@@ -10,7 +10,7 @@
  *   workers, order, queue, levels, job,          unfinished jobs
  *   forgotten
  *   throttle, scan, take, settle                 the way of a job from the log to a worker
- *   walk, queries                                requests about selected jobs
+ *   status, walk, queries                        requests about selected jobs
  *   retention, capacity                          what happens when a bus is full
  *   definition, records, lifecycle, driver       whole groups, and running those of a bus
  *
@@ -22,10 +22,12 @@
  *   head        the stored record with the ack floor and the counters of a group
  *   mark        the note of how a job has ended (finished.h)
  *   unclaimed   said of the events of a refusing bus without a group, which its first group gets
+ *   seed event  an event that only uses up an id, and is never a job (decision 38)
  *   to touch    to note that something has to be written with the next flush (changes.h)
  *   slice       the part of a long task that is done in one turn of the main loop
  *   budget      the limits on memory and disk space, and each account's quota of them
- *               (limits/budget.h). To "afford" something is to check that it fits.
+ *               (limits/budget.h). To "afford" something is to check that it fits. An HwPriority
+ *               says how much of the budget it may fill, and is unrelated to the priority of a job.
  *   run         the time from one start of headwayd, or one change of leader, to the next
  *   format 3    the database format of version 0.2
  */

@@ -11,6 +11,8 @@
 
 #include <string.h>
 
+/* A list that names no ids ends its page after this much work (walk.h), even if the page is empty.
+ * The caller then asks for the next page. */
 #define PAGE_WORK (4 * HW_TURN_WORK)
 
 /* The requests that wait on one bus share PLACES_MAX places. Each takes one place, and a further
@@ -105,8 +107,7 @@ begin_walk (HwJobQuery *self)
     selection->after_group != NULL && self->index < selection->groups->len &&
     strcmp (((HwGroup *) selection->groups->pdata[self->index])->name, selection->after_group) <= 0)
     self->index++;
-  /* A list also shows the jobs that were published while the request was waiting, unless it names
-   * ids. */
+  /* A list also shows the selected jobs that were published while the request was waiting. */
   if (hw_query_is_list (self))
     self->last_id = self->groups->log->last_id;
   if (selection->is_descending && (selection->after_id == 0 || self->id > self->last_id))

@@ -138,6 +138,7 @@ hw_job_queue_is_own (const HwJobQueue *self)
   return self->name != NULL && *self->name != '*';
 }
 
+/* Returns: where the held jobs of @principal in this queue belong in the HwRanking of the bus. */
 static inline HwRankingPath
 hw_job_queue_get_path (const HwJobQueue *self, const HwPrincipal *principal)
 {

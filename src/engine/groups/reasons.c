@@ -35,6 +35,7 @@ shorten (const char *text, gsize max)
   if (length <= max)
     return g_strdup (text);
   max = (max - strlen (CUT_MARK)) / 2;
+  /* Move both cuts to the boundaries of UTF-8 characters. */
   g_utf8_validate_len (text, max, &end);
   tail = g_utf8_find_next_char (text + length - max - 1, NULL);
   return g_strdup_printf ("%.*s" CUT_MARK "%s", (int) (end - text), text, tail);

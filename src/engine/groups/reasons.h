@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Limits the texts that explain a failure: its reason and its stack trace. The texts of a bus share
- * a part of its byte limit. A stack is kept only while there is much room, so that stacks do not
- * cut reasons short or hold up jobs. */
+ * a part of its byte limit, and are charged to the budget of their group. A stack is kept only
+ * while both have much room, so that stacks leave space for reasons and for starting jobs. */
 #pragma once
 
 #include "engine/groups/private.h"
@@ -11,6 +11,7 @@
 char *hw_reasons_fit_reason (HwGroup *group, const char *reason);
 char *hw_reasons_fit_stack (HwGroup *group, const char *stack);
 
-/* Replaces the reason or stack in @member with a copy of @text, (nullable), and charges the
- * difference. An empty text becomes NULL. */
+/* Replaces @member, which is the reason or the stack of an HwJob, with a copy of @text, (nullable).
+ * An empty text becomes NULL. The change in size counts toward the costs of @group and the
+ * `reason_bytes` of its bus. */
 void hw_reasons_set (HwGroup *group, char **member, const char *text);

@@ -17,19 +17,27 @@
 
 #include <string.h>
 
-/* The records of a group. The first three are kept with the bus, and the rest with its events:
+/* The records of a group. These are kept with the options of the bus, whatever its storage
+ * (HW_RECORD_OF_BUS):
  *
  *   NAME             the definition, as the text of a GVariant
- *   NAME stop        the head of a group in memory at a clean stop, with all jobs in its backlogs
- *   * floor          the events of a refusing bus below this id do not become jobs of a first group
+ *   NAME stop        the head at a clean stop, if the bus is in memory; deleted when it is loaded
+ *   NAME+ stop       likewise for `NAME+ head`
+ *   * floor          one for the whole bus; see hw_groups_put_floor()
+ *
+ * The progress records are stored only when the events are, and with them (HW_RECORD_OF_LOG):
+ *
  *   NAME head        ack floor, counters and epoch
- *   NAME+ head       further counters, under a name that a leader of version 0.4 just deletes
- *   NAME job ID      the numbers of the job; its origin and delivery if it has a lease, and
- *                    otherwise its stack; and its reason
+ *   NAME+ head       the number of discarded jobs, and get_ended_id()
+ *   NAME job ID      the numbers of the job; its origin and `delivery` (job.h) if it has a lease,
+ *                    and otherwise its stack; and its reason
  *   NAME marks ID    how the jobs from that id on have ended, see finished.c
  *   NAME queue KEY   the last dispatched id
- *   NAME report N    see reports.c
- *   NAME result TIME see results.c
+ *   NAME report N    a report that has yet to be sent, with its serial number; see reports.c
+ *   NAME result TIME a result, with the time of its ack; see results.c
+ *
+ * Version 0.4 may take over a cluster bus. It would take a longer head, or an unknown record of a
+ * group, for damage. `NAME+` looks to it like a group that is gone, so it just deletes that record.
  *
  * In format 3, a job has one more number, its queue, its escaped reason and often its event. */
 
@@ -87,7 +95,8 @@ print_numbers (const guint64 *numbers, guint n)
 }
 
 /* @is_stop: the head is for the stop record of a bus in memory, whose jobs and reports may not
- * survive. It counts all jobs as being in backlogs, and the waiting reports as dropped. */
+ * survive. It counts all jobs as being in backlogs, so that those that the next scan does not find
+ * count as lost, and the waiting reports as dropped. A job in ACKED_LATE already counts as done. */
 static char *
 print_head (const HwGroup *self, gboolean is_stop)
 {
@@ -119,8 +128,8 @@ print_head (const HwGroup *self, gboolean is_stop)
   return g_string_free (g_string_append (text, self->groups->log->epoch), FALSE);
 }
 
-/* Returns: an id above which no job has ended. It is rounded up, so that its record seldom
- * changes. */
+/* Returns: an id above which no job has ended, so that a search for the newest finished jobs
+ * (walk.c) can begin there after a restart. It is rounded up, so that its record seldom changes. */
 static guint64
 get_ended_id (const HwGroup *self)
 {
@@ -218,7 +227,8 @@ save_changes (HwGroup *self, guint *budget, HwRecordFunc put, gpointer user_data
   put (name, print_more (self), user_data);
 }
 
-/* Marks the next slice of the records from `rewrite_id` on as changed. */
+/* Marks the next slice of the jobs from `rewrite_id` on as changed. The first slice also marks all
+ * other progress records; resetting the stored counters does that for `NAME+ head`. */
 static void
 touch_slice (HwGroup *self)
 {
@@ -257,6 +267,7 @@ hw_groups_save (HwGroups *self, HwRecordFunc put, gpointer user_data)
   guint budget = 4 * HW_SLICE_JOBS;
   gboolean has_more = FALSE;
 
+  /* The first call begins to write all records, and later calls continue. */
   HW_FOR_EACH_GROUP (group, self)
     group->stored->rewrite_id = self->flushes->is_saving ? group->stored->rewrite_id : 1;
   hw_groups_set_saving (self, TRUE);
@@ -282,6 +293,10 @@ put_progress (const char *name, char *text, gpointer user_data)
     g_free (text);
 }
 
+/* This also sets `hold_id`, from which on the store keeps events that retention has passed. It is
+ * the first event that is unfinished or unclaimed, or that some group has not examined according to
+ * its stored head. If `hold_id` rises from below the first id that retention keeps, the store can
+ * delete events, which calls for a commit even if no record has changed. */
 gboolean
 hw_groups_put_changes (HwGroups *self)
 {
@@ -460,6 +475,7 @@ load_definition (HwGroups *groups, const char *name, const char *text)
   if (group == NULL)
     return FALSE;
   hw_group_insert (group);
+  /* Store the key that parse_definition() has made up, so that receipts outlive a restart. */
   if (is_old)
     hw_group_put_definition (group);
   return TRUE;
@@ -475,6 +491,7 @@ load_head (HwGroup *self, const char *text, gboolean is_stop)
 
   if (g_strv_length (lines) != 2)
     return FALSE;
+  /* The head of an older version has fewer numbers, and the missing ones stay 0. */
   while (!parse_numbers (lines[0], numbers, n))
     if (n-- == HW_HEAD_LAST_START_US)
       return FALSE;
@@ -486,6 +503,7 @@ load_head (HwGroup *self, const char *text, gboolean is_stop)
   hw_group_set_seen (self, MIN (numbers[HW_HEAD_SEEN_ID], log->last_id));
   hw_counters_load (self->counters, numbers);
   hw_finished_load_last_id (self->finished, log->last_id);
+  /* Without a stored `unknown_id`, any job that the group has seen may have been lost. */
   hw_finished_doubt (self->finished,
                      numbers[n > HW_HEAD_UNKNOWN_ID ? HW_HEAD_UNKNOWN_ID : HW_HEAD_SEEN_ID]);
   hw_results_note_expiry (self->results, numbers[HW_HEAD_EXPIRED_RESULT_ID]);
@@ -544,6 +562,8 @@ load_old_job (HwGroup *self, guint64 id, const char *text)
 
   if (g_strv_length (lines) != 4 || !parse_numbers (lines[0], old, G_N_ELEMENTS (old)))
     return FALSE;
+  /* The old numbers begin with the state, `is_held` and `is_suspect`, where the new ones have the
+   * state and the flags. `numbers` overlaps `old` so that the remaining ones are in place. */
   numbers[JOB_FLAGS] = (old[1] != 0 ? FLAG_HELD : 0) | (old[2] != 0 ? FLAG_SUSPECT : 0) |
                        (numbers[JOB_LEASE_MS] != 0 ? FLAG_OLD_RECEIPT : 0);
   numbers[JOB_STATE] = old[0];
@@ -616,8 +636,8 @@ load_more (HwGroups *self, const char *name, const char *suffix, const char *tex
       hw_group_count_discarded (group, numbers[1] - group->counters->n_discarded);
       group->stored->n_discarded = numbers[1];
     }
-  /* This record is loaded after the head. It has a closer bound for `last_id` than load_head(),
-   * which has to assume the end of the log. */
+  /* Records are loaded in the order of their names, so this one follows the head. It has a closer
+   * bound for `last_id` than load_head(), which has to assume the end of the log. */
   if (is_valid && !is_stop)
     hw_finished_load_last_id (group->finished, group->stored->ended_id = numbers[2]);
   if (is_stop)
@@ -646,8 +666,8 @@ hw_groups_load (HwGroups *self, const char *name, const char *text)
     }
   else if (g_str_equal (words[1], "stop"))
     {
-      /* A durable bus ignores the stop record. It has one if its move to the disk ended after the
-       * record was written. */
+      /* A durable bus ignores the stop record. It can have one if headwayd stopped while the bus
+       * was moving to the disk, and the move still succeeded. */
       if (group != NULL && !self->is_durable)
         load_head (group, text, TRUE);
       hw_store_put_record (self->log->store, self->log, HW_RECORD_OF_BUS, name, NULL);

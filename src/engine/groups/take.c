@@ -57,7 +57,7 @@ typedef enum
   FILL_MORE,    /* another job may follow */
   FILL_SKIPPED, /* likewise, and a job was cancelled or lost instead of started */
   FILL_DONE,    /* no job is ready that this take can have */
-  FILL_READING, /* the next job has to come from the disk */
+  FILL_READING, /* the next job has to come from the disk, or the group cannot start jobs yet */
 } Fill;
 
 /* --- The end of a take ----------------------------------------------------------------------- */
@@ -353,6 +353,8 @@ add_job (HwJobTake *self)
       return FILL_SKIPPED;
     }
   size = job != NULL ? job->size : level->backlog.first.size;
+  /* The only lease of a group is checked without its fixed cost. On a durable refusing bus it then
+   * costs nothing, so a spent budget still lets one job run. */
   if (self->jobs->len > 0 ? self->bytes + size > (gsize) HW_REPLY_BYTES
                           : !hw_group_afford_start (group, HW_COST_LEASES, leased_bytes > 0, size))
     return FILL_DONE;

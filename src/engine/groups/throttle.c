@@ -20,9 +20,12 @@
  * it has seen none for this long. */
 #define WORKER_GAP_US ((gint64) 2 * G_USEC_PER_SEC)
 
-/* A backlog is checked against the budget once in this many additions. */
+/* While the budget has room, it is checked only when the number of jobs in the group's backlogs
+ * reaches a multiple of this, and then for as many further jobs. */
 #define BACKLOG_STEP 64
 
+/* Returns: the earliest time for the start after the one at @last_us, rounded up. Precondition: the
+ * group has a rate. */
 static gint64
 get_next_us (const HwGroup *self, gint64 last_us)
 {
@@ -31,7 +34,8 @@ get_next_us (const HwGroup *self, gint64 last_us)
   return last_us + period_us / (gint64) self->rate.count + 1;
 }
 
-/* @queue: (nullable). Returns: (nullable): the option that keeps its next job from starting. */
+/* @queue: (nullable). Returns: (nullable): the name of the limit that keeps its next job from
+ * starting. reports.h explains the limit on reports. */
 static const char *
 find_limit (const HwGroup *self, const HwJobQueue *queue, gint64 now_us)
 {
@@ -87,7 +91,9 @@ hw_group_afford_backlog (HwGroup *self)
   return !self->throttle->is_over_budget;
 }
 
-/* Moves @last_us, (inout), forward by one start, as the rate counts it. */
+/* Moves @last_us, (inout), forward by one start. With a rate, a start that is slightly late counts
+ * as having happened when it was due, so that the delays of timers do not add up. A later one is
+ * backdated only by that tolerance, so an idle group saves up no burst. */
 static void
 advance (const HwGroup *self, gint64 *last_us)
 {

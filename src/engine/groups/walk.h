@@ -64,7 +64,7 @@ struct _HwJobQuery
   guint n_unfinished;
 
   guint limit;
-  int page_work;
+  int page_work; /* what is left of PAGE_WORK in queries.c */
   gsize bytes;
   HwReply reply; /* owns its `items` */
   HwReplyFunc done;

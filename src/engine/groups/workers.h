@@ -23,9 +23,9 @@ typedef struct
   char *label;    /* owned, nullable: its principal and connection, for display */
   GQueue jobs;    /* HwJob (borrowed) */
   /* The link of its suspect job. While it has one, it gets no further job. */
-  GList *suspect;       /* borrowed, nullable */
-  gboolean is_draining; /* it gets no new job, so that it becomes free for a suspect job */
-  gboolean has_held_several;
+  GList *suspect;            /* borrowed, nullable */
+  gboolean is_draining;      /* it gets no new job, so that it becomes free for a suspect job */
+  gboolean has_held_several; /* it had another job when it got its latest one */
 } HwWorker;
 
 /* Finds or creates a worker. @name: (nullable): NULL always creates one. Returns:
