@@ -31,6 +31,8 @@ read_number (HwBacklog *self)
     }
 }
 
+/* Decodes the next entry into `first`. It changes neither `length` nor the contents of `bytes`, so
+ * a shallow copy of a backlog can serve as an iterator. */
 static void
 advance (HwBacklog *self)
 {
@@ -98,6 +100,7 @@ hw_backlog_pop (HwBacklog *self)
       return;
     }
   advance (self);
+  /* Shrinking only after most of the buffer has been read keeps the amortized cost constant. */
   if (self->start > self->capacity / 4 * 3)
     resize (self);
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* A compact list of the ids of events that wait in the log. */
+/* A compact list of the ids of events that wait in the log. Consumer groups use it for waiting
+ * jobs, and fair subscriptions for the events that they do not hold in memory. */
 #pragma once
 
 #include <glib.h>
@@ -10,16 +11,16 @@ G_BEGIN_DECLS
 typedef struct
 {
   guint64 id;
-  guint64 size;   /* of its envelope */
-  gint64 time_ms; /* when it was published, since 1970 */
+  guint64 size;   /* of its envelope in a group; its cost in a fair subscription */
+  gint64 time_ms; /* when it was published, since 1970; 0 in a fair subscription */
 } HwBacklogEntry;
 
 /**
  * HwBacklog:
  *
- * A first-in, first-out list of references to events. Each entry is stored as its difference from
- * the previous entry, in integers of variable length, so that a million entries take about 5 MB. A
- * struct of all zeros is an empty list.
+ * A first-in, first-out list of references to events. The id and the time of an entry are stored as
+ * differences from the previous entry, and all numbers have variable length (unsigned LEB128), so
+ * that a million entries take about 5 MB. A struct of all zeros is an empty list.
  */
 typedef struct
 {

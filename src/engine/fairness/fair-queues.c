@@ -28,8 +28,9 @@ typedef struct
   GQueue held;       /* HwEvent (owned) */
 } Lane;
 
-/* Each queue has two lanes. Events with the flag `final` are spared, which means that they stay in
- * memory even when newer events have to leave it, so they need a lane of their own. */
+/* Each queue has two lanes. Events with the flag `final` are spared, as long as those of the queue
+ * take at most an eighth of the budget. Spared events leave memory only after all ordinary events
+ * of their queue, even newer ones, so they need a lane of their own. */
 enum
 {
   ORDINARY,
@@ -49,7 +50,7 @@ typedef struct
   HwWeight weight;      /* of the held events */
   guint64 first_id;     /* where the gap begins, or else the id of the next event */
   GSequenceIter *place; /* in `by_first_id` */
-  GList sweep;
+  GList sweep;          /* link in `sweep` of the HwFairQueues */
 } HwFairQueue;
 
 typedef HwPrincipalQueueClass HwFairQueueClass;
@@ -64,7 +65,7 @@ struct _HwFairQueues
   HwScheduler scheduler;
   GHashTable *queues; /* owned: HwPrincipal → HwFairQueue */
   HwFairQueue *shared[SHARED_QUEUES];
-  GSequence *by_first_id; /* owned: HwFairQueue */
+  GSequence *by_first_id; /* owned: HwFairQueue; the first one determines the resume id */
   GQueue sweep;           /* HwFairQueue: the first is trimmed next */
   HwQueuePool pool;
   HwWeights weights;
@@ -303,7 +304,10 @@ spill (HwFairQueues *self, HwFairQueue *queue)
               &queue->lanes[queue->lanes[ORDINARY].held.length > 0 ? ORDINARY : SPARED]);
 }
 
-/* Only queues above an equal share of the budget give up memory, as with eviction `fair`. */
+/* Chooses the queue that gives up memory. As with eviction `fair`, it must hold more than an equal
+ * share of the budget, and queues with ordinary events are preferred. If only the number of events
+ * is over its limit, the share is taken of the held bytes instead. Subtracting 1 ensures that some
+ * queue exceeds that share even if all hold the same amount. */
 static HwFairQueue *
 find_heaviest (HwFairQueues *self)
 {
@@ -314,6 +318,8 @@ find_heaviest (HwFairQueues *self)
   return queue != NULL ? queue : hw_weights_get_heaviest (&self->weights, share, NULL, FALSE);
 }
 
+/* Moves events out of memory until all limits hold again. @sender is the queue that has just got
+ * an event. */
 static void
 keep_limits (HwFairQueues *self, HwFairQueue *sender)
 {

@@ -10,8 +10,9 @@ G_BEGIN_DECLS
  *
  * The queues of a fair subscription: one for each principal, served by deficit round robin like the
  * queues of a route. Unlike a route, they drop nothing for lack of room. They hold the newest
- * events in memory, within the budget, and remember only the ids of older events, which the owner
- * reads from the log. An event is lost only if it is neither in memory nor in the log.
+ * events in memory, within the limits of HwRouteOptions, and remember only the ids of older events,
+ * which the subscription reads from the log. Such an event is lost if the log drops it before its
+ * turn. The subscription can also give up an event, with hw_fair_queues_lose_event().
  */
 typedef struct _HwFairQueues HwFairQueues;
 
@@ -43,7 +44,8 @@ typedef struct
 
 /* Appends a live event. */
 void hw_fair_queues_push (HwFairQueues *self, HwEvent *event, const HwFairLog *log);
-/* Appends only the id of @event. Precondition: hw_fair_queues_push() is never used on @self. */
+/* Appends only the id of @event, for a replay. Precondition: hw_fair_queues_push() is never used on
+ * @self, because the id would overtake the events that are held in memory. */
 void hw_fair_queues_push_id (HwFairQueues *self, const HwEvent *event);
 
 /* Neither an event nor a gap waits. */
@@ -75,8 +77,8 @@ HwFairNext hw_fair_queues_next (HwFairQueues *self, HwSchedulerCall *call);
  * (transfer full). */
 HwGap *hw_fair_queues_pop_gap (HwFairQueues *self, const HwSchedulerCall *call);
 void hw_fair_queues_pop_event (HwFairQueues *self, HwSchedulerCall *call);
-/* Counts the event as lost, because the log no longer has it. This ends @call, so begin a new
- * one. */
+/* Counts the event as lost, because the log no longer has it, or because it is an outdated retained
+ * value. This may remove the queue that @call is visiting, so begin a new call. */
 void hw_fair_queues_lose_event (HwFairQueues *self, const HwSchedulerCall *call);
 
 G_END_DECLS

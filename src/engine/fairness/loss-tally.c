@@ -10,6 +10,8 @@ hw_loss_tally_add (HwLossTally *self, HwPrincipal *principal)
 
   while (slot->principal != principal && slot < &self->slots[HW_LOSS_TALLY_SLOTS - 1])
     slot++;
+  /* A principal without a slot takes the last one, which is free or has the least weight. It
+   * inherits that weight, so that it can overtake principals that were counted earlier. */
   if (slot->principal != principal)
     {
       g_clear_pointer (&slot->principal, hw_principal_unref);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* Finds the principals whose events a subscriber has lost most often. */
+/* Finds the principals whose events a subscriber has lost most often. The reports on the bus
+ * `headway` list them as `lostFrom`. */
 #pragma once
 
 #include "engine/event/principal.h"
@@ -30,6 +31,7 @@ typedef struct
 
 /* Counts one lost event. */
 void hw_loss_tally_add (HwLossTally *self, HwPrincipal *principal);
+/* Returns: a copy with its own references, which hw_loss_tally_clear() releases. */
 HwLossTally hw_loss_tally_copy (const HwLossTally *self);
 void hw_loss_tally_clear (HwLossTally *self);
 

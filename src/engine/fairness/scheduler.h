@@ -43,8 +43,20 @@ void hw_scheduler_add (HwScheduler *self, HwPrincipalQueue *queue);
 /* Precondition: no call is in progress. @queue loses its turn and its deficit. */
 void hw_scheduler_remove (HwScheduler *self, HwPrincipalQueue *queue);
 
-/* Begins a call. If the call has a @budget, each turn adds an equal part of it for each queue to
- * the deficit, but at least @quantum. */
+/**
+ * hw_scheduler_begin:
+ * @quantum: the bytes that each turn adds to a queue's deficit, which is what the queue may send
+ * @least_charge: the least that an event takes from the deficit, because a reader spends time even
+ *   on small events; at most @quantum
+ * @budget: the total cost that the reader accepts in this call. It is G_MAXUINT64 except for
+ *   Drain() on D-Bus.
+ * @served: the cost of the events that the reader has already got in this call
+ * @has_emitted: whether the reader has already got an event in this call. The first event may
+ *   exceed @budget, so that a large event cannot block its queue forever.
+ *
+ * Begins a call, in which a reader takes any number of events. With a @budget, the quantum of this
+ * call is the budget divided by the number of queues, if that is more than @quantum.
+ */
 HwSchedulerCall hw_scheduler_begin (const HwScheduler *self,
                                     guint64 quantum,
                                     guint64 least_charge,
@@ -58,8 +70,9 @@ HwPrincipalQueue *hw_scheduler_next (HwScheduler *self, HwSchedulerCall *call);
  * returned. @is_last: the queue is now empty, and leaves the scheduler. */
 void hw_scheduler_emitted (HwScheduler *self, HwSchedulerCall *call, gsize cost, gboolean is_last);
 
-/* Appends a HwPrincipalStat to @stats for each principal that has its own queue, and for the
- * principal of @gap. @gap: (nullable): the losses of queues that no longer exist. */
+/* Appends a HwPrincipalStat to @stats for each principal that has its own queue; shared queues are
+ * left out. Each entry owns a reference to its principal. @gap: (nullable): the losses of queues
+ * that no longer exist. They are listed only if they all belong to one known principal. */
 void hw_scheduler_list_principals (const HwScheduler *self, const HwGap *gap, GArray *stats);
 
 G_END_DECLS
