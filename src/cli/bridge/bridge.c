@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* `headway bridge`: checks the arguments, connects to the message buses, and runs the desktop
- * bridge or the generic bridge until a signal or a fatal error. */
+ * bridge (without NAME) or the generic bridge (with NAME) until SIGINT, SIGTERM or a fatal
+ * error. */
 #include "config.h"
 
 #include "cli/bridge/bridge.h"
@@ -83,7 +84,8 @@ connect_to (Bridge *self, GBusType type, GError **error)
 
 /* Ensures that only one desktop bridge publishes to @bus. A second bridge would replace the values
  * of the first, and remove them when it exits. A name on the session bus serves as the lock. In a
- * sandbox that may not own the name, the bridge runs without the lock. */
+ * sandbox that may not own the name, the bridge runs without the lock. The name has a hash of the
+ * instance and the bus, because D-Bus limits the length and the characters of names. */
 static gboolean
 lock_desktop (const HwCli *cli, GDBusConnection *session, const char *bus, GError **error)
 {
@@ -135,8 +137,8 @@ watch_desktop (
     self->error = g_steal_pointer (&session_error);
 }
 
-/* Calls GetBus, which brings back an expired bus with its old options. The explicit creation that
- * follows would otherwise discard them. */
+/* Calls GetBus, which brings back an expired bus with its old options. run() creates the bus next,
+ * which would otherwise discard them. A @name that is not UTF-8 cannot be sent over D-Bus. */
 static void
 restore_bus (HwCli *cli, const char *name)
 {
@@ -178,7 +180,7 @@ run (HwCli *cli, char **words, GBusType from, const char *prefix)
     g_main_loop_run (self.loop);
 
   /* Stop the queue before freeing the watches, which would publish a removal for each value.
-   * headwayd removes the values anyway when the connection closes. */
+   * The values are transient, so headwayd removes them anyway when the connection closes. */
   hw_bridge_queue_stop (queue);
   g_ptr_array_set_size (watches, 0);
   status = self.error != NULL ? hw_cli_fail (self.error) : HW_CLI_EXIT_OK;
@@ -192,6 +194,8 @@ run (HwCli *cli, char **words, GBusType from, const char *prefix)
   return status;
 }
 
+/* Whether @text is a D-Bus name, or the start of a well-known name followed by `.*`. A letter
+ * stands in for the `*`, so that GLib can check the rest. */
 static gboolean
 is_service_pattern (const char *text)
 {
@@ -202,6 +206,8 @@ is_service_pattern (const char *text)
   return g_dbus_is_name (name) && !(g_dbus_is_unique_name (name) && g_str_has_suffix (text, "*"));
 }
 
+/* Whether @text has no empty segment and no wildcard, and does not start with the segment
+ * `headway`, which is reserved in topics too. */
 static gboolean
 is_topic_prefix (const char *text)
 {

@@ -8,7 +8,8 @@
 #include <math.h>
 #include <string.h>
 
-/* Writes the shortest text that reads back as @number, so that 0.1 stays 0.1. */
+/* Uses more than 15 digits only if they are needed to read @number back, so that 0.1 stays 0.1.
+ * NaN and infinity become null, because JSON has neither. */
 static void
 append_double (GString *json, double number)
 {
@@ -72,8 +73,10 @@ hw_bridge_append_json (GString *json, GVariant *value)
                            strlen (g_variant_get_string (value, NULL)));
   else if (type == 'd')
     append_double (json, g_variant_get_double (value));
+  /* g_variant_print_string() would write a byte in hexadecimal, which is not JSON. */
   else if (type == 'y')
     g_string_append_printf (json, "%u", g_variant_get_byte (value));
+  /* A handle is the index of a file descriptor, and has no meaning outside its D-Bus message. */
   else if (type == 'h')
     g_string_append (json, "null");
   else

@@ -11,7 +11,7 @@ G_BEGIN_DECLS
  */
 void hw_bridge_append_json (GString *json, GVariant *value);
 
-/* Returns: (transfer full): @value, (transfer floating), as JSON text. */
+/* Returns: (transfer full): @value as JSON text. If @value is floating, it is consumed. */
 char *hw_bridge_to_json (GVariant *value);
 
 G_END_DECLS

@@ -41,6 +41,8 @@ publish (HwDesktopBridge *self, HwMirror *mirror, const char *topic, GVariant *v
 
 /* --- UPower ---------------------------------------------------------------------------------- */
 
+/* Returns: (transfer floating) (nullable): NULL if there is no battery, or if its percentage is
+ * missing, negative or NaN. The percentage is rounded to the nearest integer. */
 static GVariant *
 describe_battery (GVariant *properties)
 {
@@ -220,6 +222,8 @@ on_logind_settled (HwMirror *mirror, gpointer user_data)
     }
   self->session = g_strdup (path);
   publish (self, mirror, "session.locked", g_variant_new_boolean (self->hint));
+  /* Announce each change since the mirror last settled, so that a quick lock and unlock gives both
+   * events. The states alternate, and the last one is `hint`. */
   for (; n_toggles > 0; n_toggles--)
     announce_lock (self, n_toggles % 2 == 1 ? self->hint : !self->hint);
   /* Switching to a session that is not graphical causes no lock or unlock event. If only an SSH

@@ -10,7 +10,7 @@ G_BEGIN_DECLS
  * HwDesktopBridge:
  *
  * `headway bridge BUS`: the desktop topics of docs/bridge.md. The caller sets @queue and zeroes the
- * rest. It outlives its watches, and owns nothing once they are freed.
+ * rest. The struct must outlive its watches, and owns nothing once they are freed.
  */
 typedef struct
 {

@@ -19,7 +19,7 @@
 /* The memory limit for one service: its paths, properties, interface descriptions and waiting
  * calls. */
 #define BYTES_MAX   (8 * 1024 * 1024)
-#define ENTRY_BYTES 256
+#define ENTRY_BYTES 256 /* the overhead that is counted for each path, interface or call */
 
 /* A token bucket for signals. Each signal costs one token, plus one per KiB. When the bucket is
  * empty, the match rule is removed for a while, so that the message bus stops sending the flood. */
@@ -53,7 +53,7 @@ typedef struct
 
 typedef struct
 {
-  HwMirror *mirror; /* borrowed, unless the call is cancelled */
+  HwMirror *mirror; /* borrowed; already freed if the call is cancelled */
   char *key;        /* owned: path, interface and method, for finding duplicates */
   char *path;       /* owned */
   char *interface;  /* owned: for GetAll(), its argument */
@@ -69,8 +69,8 @@ struct _HwMirror
   char *owner;                 /* owned */
   const HwMirrorListener *listener;
   gpointer user_data;
-  gboolean introspects;
-  gboolean finds_objects;
+  gboolean introspects;   /* hw_mirror_explore() has been called */
+  gboolean finds_objects; /* hw_mirror_explore() got no paths, so all objects are mirrored */
 
   GHashTable *objects;   /* owned: path (owned) → Object (owned) */
   GHashTable *infos;     /* owned: interface name (borrowed) → GDBusInterfaceInfo (owned) */
@@ -79,9 +79,9 @@ struct _HwMirror
   gsize bytes;
   gboolean has_overflowed;
 
-  GQueue calls;     /* Call (owned): not sent yet */
-  GHashTable *keys; /* owned: the set of the keys (borrowed) of `calls` */
-  guint n_sent;
+  GQueue calls;              /* Call (owned): not sent yet */
+  GHashTable *keys;          /* owned: the set of the keys (borrowed) of `calls` */
+  guint n_sent;              /* calls that wait for their reply */
   GCancellable *cancellable; /* owned */
   guint n_retries;           /* how many retries have begun */
   gboolean has_reported_error;
@@ -89,8 +89,8 @@ struct _HwMirror
   guint silence; /* source */
 
   guint subscription;
-  gint64 empty_us; /* when the token bucket was, or would have been, empty */
-  gint64 flooded_us;
+  gint64 empty_us;   /* when the token bucket was, or would have been, empty */
+  gint64 flooded_us; /* when the last flood was detected, or 0 */
   gsize busy_tokens; /* tokens taken since the main loop was last idle */
   guint idle;        /* source */
   guint pause;       /* source */
@@ -368,8 +368,8 @@ settle (HwMirror *self)
     self->listener->settled (self, self->user_data);
 }
 
-/* Whether @call is an introspection of a known object that has failed with an error that does not
- * say that the object is gone. */
+/* Whether @call has failed to introspect an object that has shown interfaces before, and @error
+ * does not say that the object is gone. The object then keeps its properties. */
 static gboolean
 is_inconclusive (HwMirror *self, const Call *call, const GError *error)
 {
@@ -504,7 +504,8 @@ on_managed_objects (HwMirror *self, const char *manager, const char *interface, 
     add_interfaces (self, path, interfaces);
 }
 
-/* @bytes: an upper bound of the memory that @info takes. */
+/* @bytes: an estimate of the memory that @info takes. It is the size of the introspection XML,
+ * divided evenly among the interfaces of the object. */
 static void
 learn_interface (HwMirror *self, const char *path, GDBusInterfaceInfo *info, gsize bytes)
 {
@@ -571,6 +572,7 @@ on_introspected (HwMirror *self, const char *path, const char *interface, GVaria
   object->is_described = has_own_interface (node);
   while (node != NULL && node->interfaces[n] != NULL)
     n++;
+  /* Retry if the whole service is empty, or if nothing is at a path that the user has named. */
   if (self->finds_objects
         ? n == 0 && g_str_equal (path, "/") && (node == NULL || node->nodes[0] == NULL)
         : !object->is_described)
@@ -756,6 +758,7 @@ apply_announcement (HwMirror *self, const char *member, GVariant *arguments)
     }
 }
 
+/* Passes the held signals to the listener, up to the first that has to wait for introspection. */
 static void
 release_signals (HwMirror *self)
 {

@@ -9,21 +9,23 @@ G_BEGIN_DECLS
  * HwMirror:
  *
  * A copy of the properties of one running D-Bus service, which follows their changes and passes on
- * its signals. GDBusProxy is not used, because it bounds neither what it stores nor its calls.
+ * its signals. GDBusProxy is not used, because it limits neither its memory nor the number of its
+ * pending calls.
  */
 typedef struct _HwMirror HwMirror;
 
 /**
  * HwMirrorListener:
- * @started: says what to mirror, with hw_mirror_explore() or hw_mirror_follow()
+ * @started: says what to mirror, with hw_mirror_explore() or hw_mirror_follow(); it is called again
+ *   for each retry, and after a flood of signals
  * @changed: @properties: (nullable): an `a{sv}` sorted by name; NULL once the interface is gone
  * @signaled: (nullable): @info: (nullable): the signal as introspection describes it
  * @settled: (nullable): the copy may have changed, and no reply is outstanding, so the objects can
  *   be compared with each other
  * @rereads: each `PropertiesChanged` has the interface read again, for a service that does not
  *   announce all changes
- * @reports_errors: a call that hangs, keeps failing or finds no properties is reported once; not
- *   for objects that may be missing
+ * @reports_errors: the user is told once if a call hangs, keeps failing or finds no properties;
+ *   leave this unset if it is normal for an object to be missing
  */
 typedef struct
 {

@@ -8,20 +8,20 @@
 #include <glib/gi18n.h>
 #include <string.h>
 
-/* The size of one publish. Only one is in flight at a time, so a quiet source waits for at most
- * this much of a flood. */
+/* A batch is full when it reaches either limit. Only one batch is in flight at a time, so a quiet
+ * source waits for at most this much of a flood. */
 #define BATCH_EVENTS 128
 #define BATCH_BYTES  (128 * 1024)
 /* The limit for the bytes of all waiting events. One source may fill half of the room that the
  * other sources leave. */
 #define EVENT_BYTES_MAX (8 * 1024 * 1024)
-#define ITEM_BYTES      128
+#define ITEM_BYTES      128 /* the overhead that is counted for each event */
 /* The limit for the number of values, including removals that wait to be published. Those pile up
  * if objects come and go while headwayd is unreachable. */
 #define VALUES_MAX 65536
 
-#define RETRY_MS  250
-#define REPORT_MS 1000
+#define RETRY_MS  250  /* the pause after a temporary error */
+#define REPORT_MS 1000 /* losses are collected for this long, and reported in one message */
 
 typedef struct
 {
@@ -39,8 +39,8 @@ typedef struct
   char *meta;   /* owned, nullable */
   char *origin; /* owned, nullable */
   gboolean is_value;
-  gboolean is_waiting;
-  gboolean is_contested; /* another object with the same topic has been reported */
+  gboolean is_waiting;   /* in the queue of its source; a changed value may also be in `batch` */
+  gboolean is_contested; /* a second origin has been ignored, so the warning is not repeated */
 } Item;
 
 struct _HwBridgeQueue
@@ -52,12 +52,12 @@ struct _HwBridgeQueue
   GCancellable *cancellable; /* owned */
   GQueue sources;            /* Source (owned): the sources with items, the next to serve first */
   GHashTable *values;        /* owned: topic (borrowed) → Item (owned) */
-  gsize bytes;
-  GQueue batch;    /* Item (owned): taken from the sources, and not yet published */
-  guint n_in_call; /* how many items of `batch` the current publish has */
+  gsize bytes;               /* the sum of Source.bytes */
+  GQueue batch;              /* Item (owned): taken from the sources, and not yet published */
+  guint n_in_call;           /* how many items of `batch` the current publish has */
   gboolean is_stopped;
-  guint retry;  /* source; nothing is sent meanwhile */
-  guint report; /* source */
+  guint retry;  /* GSource id; nothing is sent meanwhile */
+  guint report; /* GSource id */
   guint64 n_lost;
   char *loss; /* owned, nullable: the topic and cause of the first loss since the last report */
 };
@@ -93,6 +93,7 @@ item_new (const char *source, const char *topic, const char *data, const char *m
   return item;
 }
 
+/* Returns what @item counts toward EVENT_BYTES_MAX. Values are limited by VALUES_MAX instead. */
 static gsize
 get_bytes (const Item *item)
 {
@@ -209,7 +210,9 @@ is_temporary (const GError *error)
          error->code == HEADWAY_ERROR_UNAVAILABLE;
 }
 
-/* @error: (nullable). */
+/* Handles the outcome of publishing @item. After a temporary @error, (nullable), a value is queued
+ * again, but an event counts as lost. A value is forgotten once its removal has been published or
+ * refused. */
 static void
 settle (HwBridgeQueue *self, Item *item, const GError *error)
 {
@@ -238,6 +241,7 @@ on_published (GObject *client, GAsyncResult *result, gpointer user_data)
   guint n;
 
   headway_client_publish_events_finish (HEADWAY_CLIENT (client), result, &error);
+  /* A cancelled publish means that @self has been freed. */
   if (g_error_matches (error, G_IO_ERROR, G_IO_ERROR_CANCELLED))
     return;
   n = self->n_in_call;
@@ -280,6 +284,8 @@ fill_batch (HwBridgeQueue *self)
   return self->batch.length;
 }
 
+/* Starts the next publish, if one may start. Items that are left in `batch` belong to a refused
+ * batch, and are sent one at a time. A removal is published as a retained `null`. */
 static void
 pump (HwBridgeQueue *self)
 {
@@ -354,6 +360,7 @@ hw_bridge_queue_emit (
   g_autoptr (Item) item = item_new (source, topic, data, meta);
   const Source *own = find_source (self, source);
 
+  /* The bytes of this source count twice, which limits it to half of what other sources leave. */
   if (self->bytes + (own != NULL ? own->bytes : 0) + get_bytes (item) > EVENT_BYTES_MAX)
     note_loss (self, topic, _ ("signals arrive faster than headwayd accepts them"));
   else

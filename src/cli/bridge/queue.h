@@ -9,8 +9,9 @@ G_BEGIN_DECLS
  * HwBridgeQueue:
  *
  * Everything that the bridge has yet to publish. Each source, which is the name of a service, has a
- * queue of its own, and the queues are served round-robin. A value waits at most once, with its
- * newest data, so it is never lost. Events that do not fit are dropped and reported.
+ * queue of its own, and the queues are served round-robin. A retained value that changes while it
+ * waits keeps its place and gets the new data, so frequent changes take no more room. Events and
+ * values that exceed a limit, or that headwayd refuses, are dropped and reported on standard error.
  */
 typedef struct _HwBridgeQueue HwBridgeQueue;
 
@@ -21,14 +22,18 @@ HwBridgeQueue *hw_bridge_queue_new (HeadwayClient *client,
                                     const char *bus,
                                     HwBridgeFailed failed,
                                     gpointer user_data);
-/* Stops publishing. Events that are still waiting are reported as lost when @self is freed. */
+/* Stops publishing. When @self is freed, the events that are still in the queues of the sources are
+ * reported as lost, but not those of the batch that was being published. */
 void hw_bridge_queue_stop (HwBridgeQueue *self);
 void hw_bridge_queue_free (HwBridgeQueue *self);
 
-/* Publishes a transient value if it has changed. @data: (nullable): JSON; NULL removes the value.
- * @meta: (nullable): a JSON object. @origin: (nullable): where the value comes from, in words for
- * the user. A topic belongs to the first origin that sets it, until that origin removes the
- * value. */
+/* Publishes the retained value of @topic if @data has changed. The value is transient: headwayd
+ * removes it when the bridge disconnects.
+ *
+ * @data: (nullable): JSON; NULL removes the value. @meta: (nullable): a JSON object.
+ * @origin: (nullable): where the value comes from, in words for the user. A topic belongs to the
+ * first origin that sets it, until that origin removes the value. Other origins are ignored
+ * meanwhile, with one warning for the topic. */
 void hw_bridge_queue_set (HwBridgeQueue *self,
                           const char *source,
                           const char *topic,

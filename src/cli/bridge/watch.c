@@ -28,7 +28,7 @@ struct _HwWatch
 
 typedef struct
 {
-  HwWatch *watch; /* borrowed, unless the call is cancelled */
+  HwWatch *watch; /* borrowed; already freed if the call is cancelled */
   char *name;     /* owned */
 } Lookup;
 
