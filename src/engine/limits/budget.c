@@ -3,8 +3,9 @@
 
 #include "engine/limits/budget.h"
 
-/* An account that has less than this fraction of a budget is small. Its jobs always go on, even if
- * other accounts have filled the budget. */
+/* An account is small if it has at most 1/SMALL_DIVISOR of a limit. Its additions above
+ * HW_PRIORITY_NORMAL are accepted even if other accounts have filled the budget, so that its jobs
+ * go on. */
 #define SMALL_DIVISOR 256
 
 #define WHAT "bytes of retained values, snapshots, scheduled events, keys and jobs"
@@ -72,6 +73,7 @@ add_overdraft (HwUsage *self, guint32 account, gssize change)
   hold (self, HW_RESOURCE_DISK, change);
 }
 
+/* Returns: the part of `disk` that would exceed the reservation with @more bytes added. */
 static guint64
 get_overdraft (const HwUsage *self, guint64 more)
 {
@@ -124,7 +126,8 @@ adjust_overdraft (HwUsage *self, guint32 account)
 }
 
 /* Divides a change of the bus's overdraft among the accounts, beginning with @first, which has
- * caused the change. */
+ * caused the change. The rest of an increase goes to any accounts with state on the disk, and the
+ * rest of a decrease to any that have an overdraft. */
 static void
 balance (HwUsage *self, guint32 first)
 {
@@ -205,6 +208,7 @@ hw_usage_note_loaded (HwUsage *self, guint32 account)
 
 /* --- Checking -------------------------------------------------------------------------------- */
 
+/* The whole budget is 11/16 of memory-max-bytes, so HW_PRIORITY_NORMAL gets half of the setting. */
 static HwShare
 get_memory_share (const HwBudget *self, guint32 account, guint64 bytes, HwPriority priority)
 {
@@ -217,7 +221,10 @@ get_memory_share (const HwBudget *self, guint32 account, guint64 bytes, HwPriori
   };
 }
 
-/* The store deletes history above four fifths of its limit, so that much space is safe to promise.
+/* The store deletes history when it is more than four fifths full, so the budget is what the
+ * reservations leave of those four fifths. They count for at most three quarters of the store,
+ * which always leaves a twentieth.
+ *
  * @reserved: the sum of all reservations. @bytes: the addition that no reservation covers. */
 static HwShare
 get_overdraft_share (
@@ -256,9 +263,9 @@ check_growth_since_load (
   return before > 0 && share.own - before <= share.max / SMALL_DIVISOR;
 }
 
-/* Whether the state of @account leaves the history of other accounts alone. Beyond a small
- * allowance, state may take only memory that is free or that holds the account's own history. @all:
- * the state of all accounts. */
+/* Whether the state of @account leaves the history of other accounts alone. Beyond an allowance of
+ * an eighth of the limit, state may take only memory that is free or that holds the account's own
+ * history. @all: the memory that the state of all accounts would take after the addition. */
 static gboolean
 spares_history (
   const HwBudget *self, HwShare share, guint32 account, guint64 all, HwPriority priority)
@@ -280,6 +287,7 @@ check_memory (HwBudget *self, guint32 account, guint64 bytes, HwPriority priorit
     return hw_budget_blame (self, HW_RESOURCE_MEMORY, error);
   if (all > self->memory_left)
     self->debtor = account;
+  /* The account's own evictable state is left out, because it can be dropped to make room. */
   if (spares_history (self, share, account, all - hw_ledger_get (self->evictable.memory, account),
                       priority))
     return TRUE;
@@ -322,7 +330,7 @@ hw_usage_check (HwUsage *self, guint32 account, HwCost cost, HwPriority priority
 }
 
 /* Several limits apply at once, so this does a binary search with hw_usage_check() instead of
- * repeating their rules. */
+ * repeating their rules. Nothing is added, so `debtor` is restored after those checks. */
 guint
 hw_usage_count_room (HwUsage *self, guint32 account, HwCost cost)
 {
@@ -364,7 +372,7 @@ hw_usage_check_evictable (HwUsage *self, guint32 account, HwCost cost, HwPriorit
     budget->debtor = account;
   /* Evictable state that exists already has to yield to the account's other state, but not to the
    * history of other accounts. So it counts against the allowance in spares_history() only when
-   * more is added. */
+   * more is added. Otherwise that function gets `other`, the share without evictable state. */
   return check_share (budget, memory, account, priority, NULL) &&
          spares_history (budget, cost.memory > 0 ? memory : other, account, memory.all, priority) &&
          (cost.bus_disk == 0 || check_share (budget, disk, account, priority, NULL));

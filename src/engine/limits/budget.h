@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Limits the state that buses keep outside their logs.
  *
- * Jobs, scheduled events, values and keys live outside the log, where retention cannot free them. A
- * limit for each bus or group does not bound them, because a caller chooses how many buses and
- * groups there are. So all such state is charged to an account, in one budget for memory and one
- * for the disk, and additions are refused when a budget is spent (decision 204).
+ * Jobs, scheduled events, retained values and idempotency keys live outside the log, where
+ * retention cannot free them. A limit for each bus or group does not bound them, because a caller
+ * chooses how many buses and groups there are. So all such state is charged to an account, in one
+ * budget for memory and one for the disk, and additions are refused when a budget is spent
+ * (decision 204).
  *
- * On the disk, a durable bus has a reservation of keep-bytes. Only the state that exceeds this
- * reservation, which is called the overdraft, counts against the budget. */
+ * On the disk, a durable bus has a reservation of keep-bytes if it is a queue or if that option was
+ * set explicitly. Only state that no reservation covers, which is called overdraft, counts against
+ * the budget. */
 #pragma once
 
 #include "base/limits.h"
@@ -19,20 +21,25 @@ G_BEGIN_DECLS
 typedef struct
 {
   gint64 memory;
-  gint64 events;   /* the part of `memory` that is in HwEvent blocks, which a ring may share */
-  gint64 disk;     /* disk space that counts only while the bus is durable */
-  gint64 bus_disk; /* disk space that counts as overdraft, whatever the storage of the bus is */
+  /* The part of `memory` that is in HwEvent blocks. A ring may hold the same blocks, and memory.c
+   * needs this amount to count them only once. */
+  gint64 events;
+  gint64 disk; /* disk space that counts only while the bus is durable */
+  /* Disk space that is always overdraft, whatever the storage and the reservation of the bus are,
+   * such as that for the definition of a group. */
+  gint64 bus_disk;
 } HwCost;
 
 /* The fraction of a budget, in elevenths, up to which an addition is accepted. Starting a job has a
- * higher limit than accepting one, because finishing jobs is what frees a full budget. */
+ * higher limit than accepting one, because finishing jobs is what frees a full budget. The last
+ * three are named after the steps of a job, but other state uses them too. */
 typedef enum
 {
-  HW_PRIORITY_OPTIONAL = 4, /* for additions that have a cheaper alternative */
+  HW_PRIORITY_OPTIONAL = 4, /* for additions with a cheaper alternative, such as a shared lane */
   HW_PRIORITY_NORMAL = 8,
-  HW_PRIORITY_BACKLOG = 9,
-  HW_PRIORITY_JOB = 10,
-  HW_PRIORITY_LEASE = 11,
+  HW_PRIORITY_BACKLOG = 9, /* accepting a job into a backlog */
+  HW_PRIORITY_JOB = 10,    /* making its HwJob when it first starts */
+  HW_PRIORITY_LEASE = 11,  /* leasing it to a worker */
 } HwPriority;
 
 typedef struct
@@ -59,18 +66,20 @@ typedef struct
   HwLedger *overdraft;    /* owned: disk space that no reservation covers */
   gint64 event_bytes;     /* the sum of `events` of all charged costs */
   guint64 reserved;       /* the keep-bytes that durable buses are promised */
-  /* Evictable state, which is counted apart from `memory` and `overdraft`; it yields to all other
-   * state, and never causes its refusal. */
+  /* Evictable state, which is the results of jobs. It is counted apart from `memory` and
+   * `overdraft`, so it takes nothing from the quotas for other state. But in memory, that of other
+   * accounts can cause a refusal, as their history can; see spares_history(). */
   HwLedgers evictable;
-  /* For each account, the lowest amount that it has had since its state was loaded. */
+  /* For each account, the amount that it had when its state was loaded, or the lowest one that
+   * check_growth_since_load() has seen since. */
   HwLedgers loaded;
-  HwHoldings buses[HW_N_RESOURCES];
+  HwHoldings buses[HW_N_RESOURCES]; /* ranks the `held` of each HwUsage */
 
-  /* The members below date from the last count of all memory; see memory.h. */
-  guint64 memory_left; /* the memory that this budget can use without freeing any history */
+  /* hw_memory_shed() renews the members below each time it counts all memory. */
+  guint64 memory_left; /* the total that state can reach before history has to be freed */
   HwLedger *history;   /* owned: bytes that each account can free in its own rings */
-  /* The account that was last allowed beyond `memory_left`, and whose rings are shed first;
-   * HW_UID_NOBODY: none. */
+  /* The account that last asked for more memory than is free, or HW_UID_NOBODY. If the next count
+   * finds too much memory in use, the rings of this account are the first to lose events. */
   guint32 debtor;
 } HwBudget;
 
@@ -78,12 +87,14 @@ typedef struct
 typedef struct
 {
   HwBudget *budget; /* owned */
-  HwLedger *disk;   /* owned */
+  HwLedger *disk;   /* owned: the `disk` of all charged costs, even while the bus is not durable */
   /* owned: the part of `disk` beyond the reservation, by the account that has added it */
   HwLedger *overdraft;
-  guint32 creator; /* pays for state that was stored without an account */
+  /* The account that has created the bus. It pays for the snapshot, for the events that are kept
+   * for unfinished jobs, and for state that was stored without an account. */
+  guint32 creator;
   gboolean is_durable;
-  guint64 reserved;
+  guint64 reserved; /* the reservation of the bus, or 0 */
   HwHolding held[HW_N_RESOURCES];
 } HwUsage;
 
@@ -102,7 +113,8 @@ void hw_usage_clear (HwUsage *self);
 /* @options: (nullable): NULL once the bus is closed. */
 void hw_usage_configure (HwUsage *self, const HwBusOptions *options);
 
-/* Whether @account may add @cost. FALSE with QUOTA_EXCEEDED. */
+/* Whether @account may add @cost. FALSE with QUOTA_EXCEEDED. This charges nothing, but may make
+ * @account the `debtor` of the budget. */
 gboolean hw_usage_check (
   HwUsage *self, guint32 account, HwCost cost, HwPriority priority, GError **error);
 /* Returns: how many times @account may add @cost with HW_PRIORITY_NORMAL, at most G_MAXINT32. */
@@ -117,9 +129,9 @@ void hw_usage_refund (HwUsage *self, guint32 account, HwCost cost);
  * jobs can still be started, so that the state can shrink. */
 void hw_usage_note_loaded (HwUsage *self, guint32 account);
 
-/* The next two functions are for evictable state, which its owner can drop at any time. Only
- * `memory` and `bus_disk` of its cost count. The owner regularly repeats the check with a `memory`
- * of 0, and drops some of the state if the check fails. */
+/* The next two functions are for evictable state, which can be dropped at any time. Only `memory`
+ * and `bus_disk` of its cost count. The code that keeps such state regularly repeats the check with
+ * a `memory` of 0, and drops some of the state if the check fails. */
 gboolean hw_usage_check_evictable (HwUsage *self,
                                    guint32 account,
                                    HwCost cost,
@@ -148,15 +160,17 @@ hw_cost_subtract (HwCost a, HwCost b)
                    a.bus_disk - b.bus_disk };
 }
 
-/* The cost of events with a total of @weight that wait to enter their bus. */
+/* The cost of events that wait while their bus changes its storage or counts its backlog.
+ * @weight: the sum of their hw_event_get_weight(). */
 static inline HwCost
 hw_measure_waiting (gsize weight)
 {
   return (HwCost){ .memory = (gint64) weight, .events = (gint64) weight };
 }
 
-/* The disk space of @n records whose own names and texts have @bytes in all. The store adds a
- * prefix and a checksum, keeps two copies, and fills its pages to about four fifths. */
+/* The disk space of @n records whose names and texts have @bytes in all. The store adds a prefix
+ * and a checksum to each, keeps a spare copy in case of damage, and fills its pages to about four
+ * fifths. */
 static inline gint64
 hw_measure_records (guint64 n, guint64 bytes)
 {

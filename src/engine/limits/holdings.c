@@ -57,6 +57,7 @@ hw_holdings_set (HwHoldings *self, HwHolding *holding, guint64 amount)
       g_ptr_array_add (self->heap, holding);
     }
   holding->amount = amount;
+  /* When @holding leaves the heap, the last element takes its place, unless that is @holding. */
   if (amount == 0)
     moved = g_ptr_array_steal_index_fast (self->heap, self->heap->len - 1);
   if (moved->amount > 0)

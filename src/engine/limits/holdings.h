@@ -24,12 +24,13 @@ typedef struct
   GHashTable *named; /* owned, nullable: name → HwHolding (owned), of hw_holdings_add() */
 } HwHoldings;
 
-/* Decides which callers may learn the name of a holder. */
+/* What a holder is, which decides who may learn its name. The permissions are those on the `bus` of
+ * the HwCulprit. A caller may also learn its own name, unless it uses a ticket. */
 typedef enum
 {
-  HW_CULPRIT_BUS,       /* callers with any permission on that bus */
-  HW_CULPRIT_PUBLISHER, /* callers who manage its bus, or may read all topics there */
-  HW_CULPRIT_CLIENT,    /* callers who manage its bus */
+  HW_CULPRIT_BUS,       /* a bus: callers with any permission */
+  HW_CULPRIT_PUBLISHER, /* a publisher: callers who may manage, or may read all topics */
+  HW_CULPRIT_CLIENT,    /* a program in any other role: callers who may manage */
 } HwCulpritKind;
 
 /* An element of `culprits` in HwErrorDetails, where the largest comes first. */
@@ -47,11 +48,14 @@ void hw_holdings_clear (HwHoldings *self);
  * it. */
 void hw_holdings_set (HwHoldings *self, HwHolding *holding, guint64 amount);
 /* Changes the amount of a holder that has no struct of its own, and is known only by @name.
- * Returns: (transfer none) (nullable): a copy of @name, which lives until the amount is 0. */
+ * Returns: (transfer none) (nullable): a copy of @name, which lives until the amount is 0, or NULL
+ * if it is 0 now. */
 const char *hw_holdings_add (HwHoldings *self, const char *name, gint64 change);
 
-/* Attaches the largest holders to the refusal in @error, for hw_culprits_disclose(). The message
- * does not change. @bus: NULL with HW_CULPRIT_BUS. Returns: FALSE. */
+/* Attaches the largest holders to the details of the refusal in @error, unless it has culprits
+ * already. The message does not change; hw_culprits_disclose() later adds the names that the caller
+ * may learn. @bus, @unit: as in HwCulprit; with HW_CULPRIT_BUS, @bus is NULL, because each holder
+ * is its own bus. Returns: FALSE, so that a failed check can return the result. */
 gboolean hw_holdings_blame (
   const HwHoldings *self, HwCulpritKind kind, const char *bus, const char *unit, GError **error);
 
