@@ -91,6 +91,7 @@ hw_activity_remove_publisher (HwEngine *engine, const char *name)
   change_publishers (engine, name, -1);
 }
 
+/* Whether a group sends its job reports (option `report-to`) to the bus of @entry. */
 static gboolean
 gets_reports (const HwBusEntry *entry)
 {

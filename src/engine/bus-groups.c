@@ -7,12 +7,15 @@
 /* Implements the functions of bus.h that concern consumer groups and stored records. Most buses
  * have neither. */
 
+/* @event is about to leave the ring of a bus in memory. The groups keep it if a job needs it. */
 static void
 on_dropping (HwBus *self, HwEvent *event)
 {
   hw_groups_hold (self->groups, event);
 }
 
+/* A closed bus is not removed before its groups have freed their jobs. They have done so now, so
+ * let the engine look at the bus again. */
 static void
 on_drained (HwBus *self)
 {
@@ -79,6 +82,10 @@ hw_bus_count_jobs (HwBus *self, HwInstant now, guint *n_groups)
   return sums;
 }
 
+/* A machine that does not lead a cluster bus has no groups for it, and judges by the backlogs that
+ * the leader has shared. While groups are still counting their backlogs, they defer publishes
+ * instead of refusing them, so the bus is not full. Nor do other errors, such as TOO_LARGE, mean
+ * that it is full, because waiting would not cure them. */
 gboolean
 hw_bus_is_full (HwBus *self, const HwBatch *batch, GError **error)
 {
@@ -113,6 +120,7 @@ hw_bus_load_record (HwBus *self, const char *name, const char *text)
     hw_groups_load (hw_bus_ensure_groups (self), name, text);
 }
 
+/* Passes each retained value to the engine, which keeps track of the values that expire. */
 static void
 announce_values (HwBus *self)
 {
@@ -125,6 +133,8 @@ announce_values (HwBus *self)
 void
 hw_bus_open (HwBus *self, HwInstant now)
 {
+  /* Usually, opening is the same as resuming. The exception is a cluster bus that this machine
+   * already leads: cluster/leader.c resumes that bus once it has loaded all its records. */
   if (!hw_log_is_led_here (self->log))
     {
       hw_bus_resume (self, now);
@@ -142,6 +152,8 @@ hw_bus_resume (HwBus *self, HwInstant now)
   hw_usage_configure (&self->log->usage, &self->log->options);
   self->hooks.resumed (self->hooks.data);
   announce_values (self);
+  /* A queue needs an HwGroups even before it has a group, to count its events and keep them for the
+   * first group. */
   if (self->groups != NULL ||
       (self->log->options.when_full == HW_WHEN_FULL_REFUSE && !is_led_elsewhere))
     hw_groups_resume (hw_bus_ensure_groups (self), now);
@@ -157,7 +169,7 @@ hw_bus_unload (HwBus *self, const GError *error)
   self->log->jobs.dropping = NULL;
   if (groups != NULL)
     hw_groups_discard (groups, error);
-  self->log->jobs.hold_id = G_MAXUINT64;
+  self->log->jobs.hold_id = G_MAXUINT64; /* no event is held */
   self->log->jobs.unfinished_bytes = 0;
 }
 

@@ -9,7 +9,7 @@ G_BEGIN_DECLS
  * members. */
 typedef struct
 {
-  const HwRouter *router; /* NULL if there are no cluster buses */
+  const HwRouter *router; /* NULL before hw_cluster_start(), and in a build without PostgreSQL */
   gpointer router_data;   /* borrowed */
 } HwEngineCluster;
 

@@ -8,7 +8,7 @@ G_BEGIN_DECLS
 /* The part of the engine that only consumer groups need. */
 typedef struct
 {
-  HwReportFunc report;
+  HwReportFunc report; /* publishes the job reports of a group on its `report-to` bus */
 } HwEngineJobs;
 
 G_END_DECLS

@@ -5,11 +5,14 @@
 
 G_BEGIN_DECLS
 
-/* The part of the engine that only scheduled events need. */
+/* The part of the engine that the schedules of all buses share. */
 typedef struct
 {
-  HwZoneLoader load_zone; /* if this is NULL, calendar events can use only UTC */
+  HwZoneLoader load_zone; /* set by the daemon; if it is NULL, cron expressions can use only UTC */
+  /* The functions of engine.c that a schedule calls. Job reports and required handlers also use its
+   * `restore_standing`, because they too act for a saved caller. */
   const HwScheduleHost *host;
+  /* Limits the journal lines about scheduled events that replace those of other principals. */
   HwReplacements replacements;
 } HwEngineSchedule;
 

@@ -101,9 +101,9 @@ struct _HwEngine
   HwLedger *creators;     /* owned: the number of buses for each `creator` of a log */
   HwHoldings bus_holders; /* the number of buses for each `holder` of an entry */
   HwActivity activity;
-  HwExpirySummary expired;
-  HwExpirySummary unrestored;
-  gint64 drain_window_us; /* as passed to the current tick */
+  HwExpirySummary expired;    /* durable buses that have expired */
+  HwExpirySummary unrestored; /* those that have come back without their former options */
+  gint64 drain_window_us;     /* as passed to the current tick */
   /* owned, nullable: the current round of `stats` continues after the bus with this name */
   char *reported;
   HwTask reporting;
@@ -146,7 +146,9 @@ typedef struct
   HwSchedule *schedule; /* owned, nullable */
   gboolean has_work;
   HwBusMemory memory;
-  const char *holder;     /* borrowed from `bus_holders`; NULL while it is awaited */
+  /* Whom a refusal at max-buses blames for this bus, usually the program that has created it.
+   * Borrowed from `bus_holders`; NULL while the bus is awaited. */
+  const char *holder;
   GList link;             /* in a list of HwActivity */
   HwTask expiry_alarm;    /* wakes the resting bus when it expires */
   HwTask retention_alarm; /* wakes it when its oldest event or key expires */

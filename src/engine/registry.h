@@ -111,8 +111,11 @@ void hw_registry_init (HwEngine *self);
 /* Removes all buses and their handlers. */
 void hw_registry_clear (HwEngine *self);
 
+/* Counts the memory of the awake buses, and frees memory if memory-max-bytes is exceeded. */
 void hw_registry_shed_memory (HwEngine *self, HwInstant now);
 
+/* Notes that @bytes more are in use. Counting all memory for each event would be slow, so this
+ * calls hw_registry_shed_memory() only when the credit from the last count is spent. */
 void hw_registry_spend_memory (HwEngine *self, gsize bytes, HwInstant now);
 
 /* Returns: (nullable): NULL if the bus of @log has gone, even if another one has its name now. */
@@ -120,8 +123,12 @@ HwBusEntry *hw_registry_find (HwEngine *self, const HwLog *log);
 /* Returns: (nullable): the open or awaited bus whose name comes next after @name. */
 HwBusEntry *hw_registry_find_next (HwEngine *self, const char *name);
 
-/* For registry-cluster.c and registry-tick.c. */
+/* The rest is for registry-cluster.c and registry-tick.c. */
+
+/* Whether the store accepts cluster buses, and @name could be the name of one. */
 gboolean hw_registry_may_be_in_cluster (HwEngine *self, const char *name);
+/* Whether this machine looks for the missing bus @name in the cluster whenever a client asks for
+ * it, which it does with the setting storage=cluster. */
 gboolean hw_registry_may_seek (HwEngine *self, const char *name);
 /* Adds a bus that nobody has made yet. Its epoch holds from now on, because readers have it. */
 HwBusEntry *hw_registry_await (HwEngine *self, const char *name, HwInstant now);

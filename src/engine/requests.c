@@ -22,8 +22,8 @@ typedef struct
   HwGroup *group;   /* nullable: the group with that name */
 } Call;
 
-/* Serves one operation. It either replies, now or later, and returns TRUE, or returns FALSE with
- * the error that the caller has to reply with. */
+/* Serves one operation. It either replies, now or later, and returns TRUE, or returns FALSE with an
+ * error, which hw_engine_request() sends as the reply. */
 typedef gboolean (*Handler) (Call *self, GError **error);
 
 static gboolean
@@ -306,7 +306,8 @@ delete_now (Call *self, GError **error)
 }
 
 /* Deletes the group now that its reports have been sent. @failure is set if the group or its bus is
- * gone, or if the wait took too long, so without it the pointers in the call are still valid. */
+ * gone, or if the wait took too long. So if @failure is NULL, the pointers in the Call are still
+ * valid. */
 static void
 on_deletable (const HwReply *result, const GError *failure, gpointer user_data)
 {
@@ -489,6 +490,8 @@ may_work (Call *self, const HwGroup *group)
   return may_work_on (self, group != NULL ? hw_group_get_options (group)->topics : NULL, NULL);
 }
 
+/* Selects the events of a bus that has no group, as the jobs that its first group would get. They
+ * can only be listed. @changes: the request would cancel or retry them. */
 static gboolean
 select_unclaimed (Call *self, HwSelection *selection, gboolean changes, GError **error)
 {
@@ -507,7 +510,9 @@ select_unclaimed (Call *self, HwSelection *selection, gboolean changes, GError *
   return TRUE;
 }
 
-/* Selects the group that the request names, or else all that the caller may see. */
+/* Selects the group that the request names, or else all that the caller may see. Where only its
+ * permission to track jobs allows the request, the group also goes into `tracked`, which limits the
+ * request to the caller's own jobs. @changes: the request does more than list jobs. */
 static gboolean
 select_groups (Call *self, HwSelection *selection, gboolean changes, GError **error)
 {
@@ -775,6 +780,7 @@ hw_engine_request (HwEngine *self,
   g_autoptr (GError) error = NULL;
 
   self->tasks.now = now;
+  /* For a while after this, dbus/group.c polls the groups of a cluster bus more often. */
   if (request->operation == HW_OPERATION_PUT_GROUP && has_right (&call, HW_RIGHT_WORK))
     bus->group_put_us = now.monotonic_us;
   if (!serve (&call, &error))

@@ -52,8 +52,9 @@ void hw_engine_request_close (HwEngine *self,
  * FALSE if no long poll is waiting. */
 gboolean hw_reply_to_cancel (HwReplyTo *self, HwInstant now);
 
-/* Notes that the caller of a request other than a long poll has left. The reply still comes, but a
- * request that is waiting for the leader of a cluster bus is no longer served. */
+/* Notes that the caller of a request other than a long poll has left. The reply still comes. A
+ * request that cannot be sent to the leader of a cluster bus within a second is then dropped,
+ * unless it takes, extends or settles jobs. */
 void hw_reply_to_leave (HwReplyTo *self);
 
 /* Takes the jobs away from a worker that has died, which had named @connection in its requests.

@@ -9,29 +9,33 @@
 
 G_BEGIN_DECLS
 
-/* The argument `data` of these functions is the engine's `router_data`. */
+/* The argument `data` of these functions is `router_data` of HwEngineCluster. */
 typedef struct
 {
   /* Sends @request to the leader, and calls @done exactly once. Returns: (nullable): a handle for
-   * `cancel` and `leave`, valid until @done is called. Only if the result is NULL can @done have
-   * been called already. */
+   * `cancel` and `leave`, which is valid until @done is called; NULL if the request has failed at
+   * once, and @done has been called already. */
   gpointer (*request) (gpointer data,
                        const HwCaller *caller,
                        HwBus *bus,
                        const HwRequest *request,
                        HwReplyFunc done,
                        gpointer user_data);
-  /* Cancels a request: its `done` is not called any more, and the jobs of a take are released. */
+  /* Cancels a request, whose `done` is then not called. Jobs that the leader has already leased for
+   * it are released. */
   void (*cancel) (gpointer data, gpointer call);
-  /* Like hw_engine_schedule(). */
+  /* Has the leader add the event in @batch, (transfer full), to the schedule of @bus. */
   void (*schedule) (gpointer data, const HwCaller *caller, HwBus *bus, HwBatch *batch);
-  /* Like hw_engine_abandon_jobs(). */
+  /* Has the leaders take the jobs away from the workers of @connection, which have died. */
   void (*abandon) (gpointer data, const char *connection);
-  /* Is called when permissions have changed, and when headwayd stops. */
+  /* Fails the long polls whose callers now have other permissions than the leader was told. While
+   * headwayd stops, it also asks the leaders to answer the remaining long polls at once. */
   void (*review) (gpointer data);
-  /* Delivers the reports in @batch, (transfer full), from a group of @source to the bus @target. */
+  /* Delivers @batch, (transfer full), to the bus @target. The batch has the job reports (option
+   * `report-to`) of a group of the cluster bus @source, which this machine leads. */
   void (*report) (gpointer data, HwBus *source, const char *target, HwBatch *batch);
-  /* Like hw_reply_to_leave(). */
+  /* Notes that the caller of a request has left; see hw_reply_to_leave(). Unlike after `cancel`,
+   * its `done` is still called. */
   void (*leave) (gpointer call);
 } HwRouter;
 

@@ -77,8 +77,9 @@ hw_scheduled_batch_deserialize (HwBatch *self,
 /* --- Callers --------------------------------------------------------------------------------- */
 
 /* Returns: (transfer full): a name for the owner @self that is valid on all machines. A user is
- * identified by name, because uids differ among machines. A local token has the microsecond of its
- * creation in its name, unless version 0.2 created it. */
+ * identified by name, because uids differ among machines. A declared token is the same everywhere,
+ * and a local token is told apart by the microsecond of its creation, which follows a slash in its
+ * name. A token from version 0.2 lacks that time, so it gets the suffix "@NODE" instead. */
 static char *
 name_owner (const HwCaller *self, const char *node)
 {

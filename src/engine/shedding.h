@@ -29,8 +29,8 @@ typedef struct
  *
  * The events are taken from the account that has the most. Its large rings are shortened first.
  * Then its other rings are emptied, beginning with the ring that has been unused longest, and tiny
- * rings last. A ring with consumer groups is only ever shortened, because it loses jobs once it is
- * empty.
+ * rings last. A ring with consumer groups is never chosen to be emptied, because it loses jobs once
+ * it is empty. It is only shortened, towards `small_bytes`; events held for jobs count in its size.
  *
  * The rings are kept in heaps, so that no decision has to examine all of them. The heaps are
  * HwTimers, with a size or an age in place of the time. The user of this struct embeds it.
@@ -46,15 +46,18 @@ typedef struct
 
 void hw_shedding_init (HwShedding *self, guint64 (*measure) (const HwBus *bus));
 void hw_shedding_clear (HwShedding *self);
-/* Derives `large_bytes`, above which a ring is large, and `small_bytes`, which each bus may have
- * without being asked to give up events. */
+/* Derives `large_bytes`, above which a ring is large, and `small_bytes`, up to which it is small.
+ * An account that has only small rings gives up nothing. A small ring can still be emptied if its
+ * account has larger ones too. */
 void hw_shedding_set_limit (HwShedding *self, guint64 max_bytes, guint n_buses);
 
 /* Adds a ring, or brings its place up to date. */
 void hw_shedding_put (HwShedding *self, HwRingPlace *ring, gint64 now_us);
 void hw_shedding_remove (HwShedding *self, HwRingPlace *ring);
 
-/* Returns: the weight of @account, which is the number of bytes that it can be made to give up. */
+/* Returns: the weight of @account, which ranks it among the accounts that could give up events.
+ * That is its bytes beyond `small_bytes` for each ring, or the bytes of its largest ring beyond
+ * `small_bytes` if those are more. */
 guint64 hw_shedding_weigh (const HwShedding *self, guint32 account);
 /* Returns: (transfer full): the weights of all accounts. */
 HwLedger *hw_shedding_weigh_all (const HwShedding *self);
