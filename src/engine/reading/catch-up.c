@@ -11,17 +11,17 @@
 
 struct _HwCatchUp
 {
-  HwSearch *search;    /* owned, nullable: until it has found where the replay starts and ends */
-  gboolean has_replay; /* `replay_complete` has not been taken yet */
-  gboolean is_silent;  /* see HwCursor */
-  gboolean is_replayed;
+  HwSearch *search;     /* owned, nullable: until it has found where the replay starts and ends */
+  gboolean has_replay;  /* `replay_complete` has not been taken yet */
+  gboolean is_silent;   /* see HwCursor */
+  gboolean is_replayed; /* `replay` has reached its end, but `queues` may still have events */
   gboolean announces_truncation; /* TRUE until the notice of truncation has been taken */
   HwReplay replay;
   HwFairQueues *queues;   /* owned, nullable: a fair replay is scanned into these first */
   HwGapFormat format_gap; /* nullable */
   HwEvent *snapshot;      /* owned, nullable */
-  /* owned, nullable: the `session_closed` that ends the replay if the subscriber has missed a whole
-   * bus */
+  /* owned, nullable: the `session_closed` that ends the replay if the subscriber has missed a
+   * cluster bus, which was created and closed while it was away (decision 238) */
   HwEvent *last;
 };
 
@@ -120,7 +120,8 @@ add_gap (HwCatchUp *self, HwTake *take, const HwReplayGap *missing)
                              0);
       return;
     }
-  /* The log does not know how many events an earlier epoch had. */
+  /* The log does not know how many events an earlier epoch had, so a gap that begins in such an
+   * epoch has no count. */
   if (gap.place.id <= MIN (gap.last_id, subscription->log->start_id))
     gap.reason = HW_GAP_RESTART;
   else if (gap.reason != HW_GAP_UNKNOWN_POSITION)
@@ -142,6 +143,8 @@ add_event (HwCatchUp *self, HwTake *take, HwEvent *event)
    * them. A subscriber that resumed from a later position would never be told of the loss. */
   hw_take_add (take, event, self->replay.is_overtaken ? self->replay.first_lost_id - 1 : event->id,
                TRUE);
+  /* The position of a retained value also says where the other events begin. Otherwise a subscriber
+   * that resumed from that old id would get the history in between (decision 233). */
   if (event->id < self->replay.values_until && take->subscription->wants_values)
     take->deliveries[take->n - 1].start_id = self->replay.values_until;
 }
@@ -225,6 +228,8 @@ take_queues (HwCatchUp *self, HwTake *take)
   hw_take_from_fair_queues (take, self->queues, self->replay.end_id, TRUE);
   if (!hw_fair_queues_is_idle (self->queues))
     return FALSE;
+  /* The replay has counted each event that entered a queue, but `replay_complete` must not count
+   * those that were lost before their turn. */
   stats = hw_fair_queues_get_stats (self->queues);
   for (guint i = 0; i < HW_N_PRINCIPAL_CLASSES; i++)
     self->replay.count -= stats.lost[i];

@@ -21,6 +21,8 @@ typedef HwSubscriptionClass HwFairClass;
 static GType hw_fair_get_type (void);
 G_DEFINE_FINAL_TYPE (HwFair, hw_fair, HW_TYPE_SUBSCRIPTION)
 
+/* Returns: the state with which the scheduler serves @queues within the remaining budget of @take.
+ * hw_fair_queues_lose_event() invalidates that state, because it may remove the current queue. */
 static HwSchedulerCall
 begin_call (const HwTake *take, const HwFairQueues *queues)
 {
@@ -42,6 +44,8 @@ hw_take_from_fair_queues (HwTake *self, HwFairQueues *queues, guint64 last_id, g
       /* The event is looked up before the gap is sent, so that one gap reports a run of losses. */
       if (next.id > 0 && next.event == NULL)
         next.event = hw_log_cache_get (cache, next.id, n_queues, &is_lost);
+      /* An outdated retained value counts as lost if its replacement may be lost, because the
+       * subscriber would take it for the current value. */
       if (is_lost ||
           (next.event != NULL && hw_log_reader_is_stale (&self->subscription->reader, next.event)))
         {
@@ -63,8 +67,9 @@ hw_take_from_fair_queues (HwTake *self, HwFairQueues *queues, guint64 last_id, g
           hw_fair_queues_pop_event (queues, &call);
           resume_id = hw_fair_queues_get_resume_id (queues, last_id);
           hw_take_add (self, event, resume_id, is_replay);
-          /* The position is still 0, but must be sent anyway. A reader that reconnected without a
-           * position would start anew, and skip the events that are still waiting. */
+          /* The position is 0 as long as event 1 still waits. A resume id of 0 normally means
+           * "no position", but this one must be sent. A reader that reconnected without a position
+           * would start anew, and skip the events that are still waiting. */
           if (is_replay && resume_id == 0)
             self->deliveries[self->n - 1].is_at_start = self->subscription->tells_position;
         }
@@ -87,8 +92,9 @@ get_end_id (const HwFair *self)
                             : MIN (subscription->end_id, subscription->log->last_id);
 }
 
-/* Brings the metrics up to date, and reports new losses. @event: (nullable): the event that is
- * being published. Returns: the number of events that were lost since the last call. */
+/* Brings the metrics up to date, and reports new losses to the security monitor. @event:
+ * (nullable): the event that is being published, whose principal the report names. Returns: the
+ * number of events that were lost since the last call. */
 static guint
 count (HwFair *self, HwEvent *event, HwInstant now)
 {
@@ -113,10 +119,13 @@ count (HwFair *self, HwEvent *event, HwInstant now)
   return (guint) all;
 }
 
-/* Whether the event @id should still be delivered from the reserve. Only the front of a queue is
- * trimmed, so in a queue that principals share, the ids of lost events could pile up behind a
- * reserved event. That event is therefore given up once more ids are waiting than the log has
- * events. */
+/* Whether the event @id, which has left the history, should still be delivered from the reserve.
+ * @n_waiting: the number of ids in its queue.
+ *
+ * hw_fair_queues_push() removes the ids of lost events from the front of a queue, and stops at a
+ * reserved event. Principals beyond the setting route-principals share queues, so the lost ids of a
+ * flood could pile up without bound behind the reserved event of a quiet principal. That event is
+ * therefore given up once more ids are waiting than the history and the reserve have events. */
 static gboolean
 is_reserved (guint64 id, guint64 n_waiting, gconstpointer user_data)
 {
@@ -136,6 +145,9 @@ fair_offer (HwSubscription *subscription, HwEvent *event, HwInstant now)
 
   if (hw_fair_queues_is_idle (self->queues) && hw_subscription_put (subscription, event))
     return offer;
+  /* The only published event that ignores filters is `session_closed`, the last event of a bus. It
+   * waits outside the queues, because it could otherwise overtake the events of other principals.
+   */
   if (hw_event_ignores_filters (event))
     self->last = hw_event_ref (event);
   else

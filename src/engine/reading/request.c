@@ -311,6 +311,7 @@ finish_mode (HwSubscribeRequest *self, GError **error)
 {
   HwSubscribeOptions *options = &self->options;
 
+  /* Setting `fair` to false is allowed in every mode. */
   if (!options->is_fair)
     FORGET (self, options.is_fair);
   else if (!IS_GIVEN (self, options.mode))
@@ -376,6 +377,8 @@ finish_scope (HwSubscribeRequest *self, HwPrincipalTable *principals, GError **e
   return scope->principal != NULL;
 }
 
+/* Splits the epoch of the cursor into the epoch proper and `start_id`. A position among the initial
+ * retained values has that second id appended to its epoch (decision 233). */
 static void
 finish_cursor (HwSubscribeRequest *self)
 {

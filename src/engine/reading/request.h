@@ -25,7 +25,8 @@ typedef enum
  * Turns what a client sent into HwSubscribeOptions, with the same ranges and errors on every
  * transport. An adapter initializes a request, sets options, finishes it and passes `options` to
  * hw_engine_subscribe(). It may set members of `options` that are not up to the client, such as
- * `owner`, at any time. The request owns everything that `options` points to, except for `gate`.
+ * `owner`, at any time. The request owns the filter, the scope and the strings that it has parsed.
+ * Pointers that the adapter supplies, such as `gate` and `owner`, are borrowed.
  */
 typedef struct
 {

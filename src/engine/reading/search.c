@@ -3,10 +3,7 @@
  *
  * `since` and `until` are located by binary search with a margin of DISORDER_US, and then checked
  * for each event, because timestamps are only roughly in id order. For `last`, the search scans
- * backward in growing windows and counts matching events, because ids can jump.
- *
- * A subscription that ends with the stored events may drain for as long as it keeps reading, so a
- * slow pipe never shortens it. */
+ * backward in growing windows and counts matching events, because ids can jump. */
 #include "config.h"
 
 #include "engine/reading/search.h"
@@ -16,7 +13,7 @@
  * on both sides, and the replay checks the time of each event. */
 #define DISORDER_US (250 * G_GINT64_CONSTANT (1000))
 
-/* Events that one call of hw_search_run() examines. */
+/* One call of hw_search_run() examines at most this many events in the backward scan. */
 #define LOOKS_PER_RUN 512
 
 /* A window of the backward scan remembers at most this many matches, and examines about this many
@@ -43,7 +40,7 @@ struct _HwSearch
   GBytes *keys;         /* borrowed, nullable */
   const HwScope *scope; /* borrowed */
   HwSpan span;
-  guint64 oldest_id; /* the first id of the span before it was narrowed */
+  guint64 oldest_id; /* the lowest id to search; the backward scan raises it to that of `since` */
   Phase phase;
   guint64 next_id; /* the reader's next id; 0: seek() has to set it */
 
@@ -65,7 +62,8 @@ seek (HwSearch *self, guint64 id)
 {
   if (self->next_id == 0)
     {
-      /* What the reader knows about a hole only holds for the place where it was reading. */
+      /* After a read that began in a hole, the reader skips all ids below its `first_id`. The
+       * search also moves backward, where it would then miss the events before that hole. */
       self->reader->first_id = 0;
       self->next_id = id;
     }
@@ -171,6 +169,11 @@ check_oldest (HwSearch *self)
 
 /* --- By count -------------------------------------------------------------------------------- */
 
+/* Adds @event to the matches of the window if the replay would deliver it.
+ *
+ * An event that is too late for `until` can precede events of the range, because timestamps are not
+ * strictly in id order. `end_id` stays before such an event, or a read that continues from there
+ * would skip it. */
 static void
 examine (HwSearch *self, const HwEvent *event)
 {
@@ -191,6 +194,9 @@ examine (HwSearch *self, const HwEvent *event)
   g_array_index (self->matches, guint64, self->n_matches++ % capacity) = event->id;
 }
 
+/* Extends the span back to the oldest match that the window has remembered, and opens the window
+ * before it. If `matches` has overflowed, the new window ends at that match, so that the forgotten
+ * matches are found again. */
 static void
 close_window (HwSearch *self)
 {
@@ -263,6 +269,7 @@ hw_search_new (HwLogReader *reader,
 
   if (range->before_id > 0)
     last_id = MIN (last_id, range->before_id - 1);
+  /* An empty span ends just before its first id. */
   last_id = MAX (last_id, first_id - 1);
   *self = (HwSearch){
     .reader = reader,
@@ -301,6 +308,7 @@ hw_search_run (HwSearch *self, HwSpan *span)
         return FALSE;
       begin_phase (self, self->phase + 1);
     }
+  /* The replay uses the same reader, and may start before the last read; see seek(). */
   self->reader->first_id = 0;
   *span = self->span;
   return TRUE;

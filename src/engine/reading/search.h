@@ -7,8 +7,8 @@
 
 G_BEGIN_DECLS
 
-/* The part of the history that a subscriber asks for, in addition to its position. A struct of all
- * zeros selects the whole history. */
+/* The part of the history that a subscriber asks for. It narrows the replay that the subscriber's
+ * cursor selects, and a struct of all zeros does not narrow it. */
 typedef struct
 {
   gboolean has_last;
@@ -35,10 +35,14 @@ typedef struct
 {
   guint64 first_id; /* no event before this one is wanted */
   guint64 last_id;  /* no event after this one is wanted */
-  guint64 end_id;   /* the range ends here: the position for reading what follows it */
-  /* The range starts inside the log, so the loss of older events does not matter. */
+  /* The position after the replay, from which a later read continues. It is above `last_id` if the
+   * range ends with events that do not match, and can be below it; see examine() in search.c. */
+  guint64 end_id;
+  /* The range starts inside the log, so the replay does not report the loss of older events. */
   gboolean is_covered;
-  guint64 reach_id; /* a lost event from this id on might have been wanted */
+  /* Lost events from this id on might have been in the range, so the replay has to report them.
+   * G_MAXUINT64 for `last=0`, which wants no event. */
+  guint64 reach_id;
 } HwSpan;
 
 /**
@@ -50,9 +54,10 @@ typedef struct
  */
 typedef struct _HwSearch HwSearch;
 
-/* Searches the ids from @first_id to @last_id. @keys: (nullable): of @filter, see postings.h. All
- * pointers are borrowed for the life of the search, and nobody else may use @reader until it has
- * finished. */
+/* Searches the ids from @first_id to @last_id. @keys: (nullable): what
+ * hw_postings_find_keys() returns for the patterns of @filter, with which the search skips events
+ * of other topics. All pointers are borrowed for the life of the search, and nobody else may use
+ * @reader until the search has finished. */
 HwSearch *hw_search_new (HwLogReader *reader,
                          const HwRange *range,
                          HwFilter *filter,

@@ -21,8 +21,12 @@ add_value (HwTake *take, HwEvent *value)
   guint64 resume_id = value->id;
 
   /* The resume id is normally the id of the old value. A subscriber that resumes from there runs
-   * into the gap again, and so gets the remaining values. The resume id of a routed subscription
-   * must never go back, though. */
+   * into the gap again, and so gets the remaining values.
+   *
+   * A routed subscription promises that its resume ids never decrease, and never pass an event that
+   * still waits (decision 32). So the id is clamped between the last position that was sent and the
+   * current one. The gap itself carries no position, so the last one sent is that before the gap
+   * until other events have moved the position on. */
   if (subscription->mode == HW_MODE_ROUTED)
     {
       guint64 told_id = position == self->gap_id ? self->told_id : position;
@@ -30,6 +34,7 @@ add_value (HwTake *take, HwEvent *value)
       resume_id = MIN (MAX (value->id, told_id), position);
     }
   hw_take_add (take, value, resume_id, TRUE);
+  /* hw_take_add() has set the position to the resume id, but a repeated value must not move it. */
   subscription->last_delivered_id = position;
 }
 
@@ -67,7 +72,8 @@ hw_value_reset_take (HwTake *take, gboolean is_idle)
   guint64 position = is_idle ? G_MAXUINT64 : subscription->last_delivered_id;
 
   /* A value is sent only once the subscriber's position has passed it. Otherwise an older event of
-   * the same topic could be delivered after it. */
+   * the same topic could be delivered after it. If no event waits, that cannot happen, so all
+   * values are due. */
   if (!take_values (take, MIN (self->last_id, position)))
     return FALSE;
   if (position < self->last_id)
