@@ -6,11 +6,13 @@
 
 G_BEGIN_DECLS
 
-/* Counts a start in the mark of @job, without saving the mark, and removes the output and the times
- * of the previous start. */
+/* Counts a start in the mark of @job, and removes the output and the times of the previous start.
+ * This does not save the mark. The caller must save it before it runs the command, or else call
+ * hw_run_job_conclude(). */
 void hw_run_job_begin (HwRunJob *job);
-/* Records the end of an attempt in the mark, and saves the mark. After a failure, the state is
- * HW_RUN_QUEUED again if the job has some of its @attempts left. */
+/* Records the end of an attempt in the mark, and saves the mark. HwRunCause says what @code means.
+ * After a failure, the state is HW_RUN_QUEUED again if the job has some of its @attempts left,
+ * unless the command was cancelled or its output has filled the disk. */
 void hw_run_job_conclude (HwRunJob *job, HwRunCause cause, int code, guint attempts);
 
 G_END_DECLS

@@ -153,8 +153,8 @@ show (Batch *self, HwRunJob *job)
     hw_run_output_remove (job);
 }
 
-/* Whether --keep-order must stop printing at @job, because Ctrl-C has kept it from finishing.
- * --continue can then print the rest in order. */
+/* Whether --keep-order must stop printing at @job, because the cancellation of the batch has kept
+ * it from finishing. --continue can then print the rest in order. */
 static gboolean
 is_gap (const Batch *self, const HwRunJob *job)
 {
@@ -201,9 +201,11 @@ show_outcomes (Batch *self)
   for (gsize i = 0; i < n; i++, self->n_outcomes++)
     {
       g_autoptr (HwRunJob) job = hw_run_job_load (self->submission->record, indexes[i], NULL);
+      /* Print the job here, unless --keep-order has yet to reach its row. */
       gboolean is_passed = job != NULL && (!keeps_order || job->index < self->n_in_order);
 
-      /* With --keep-order, a job may have been printed before its entry in `finished` is read. */
+      /* With --keep-order, a job may have been printed before its entry in `finished` is read. If
+       * an earlier start was printed instead, the job was retried. HW_RUN_RESENT is not a start. */
       if (job != NULL && keeps_order && !is_new (job))
         count (self, job, FALSE);
       else if (job != NULL && is_new (job))
@@ -347,6 +349,7 @@ attend (Batch *self)
   if (!self->items->is_whole && self->submission->n_jobs > 0)
     hw_run_record_write (self->submission->record, HW_RUN_UNREAD, O_CREAT, 0, "", 0, NULL);
   hw_run_submission_end_input (self->submission);
+  /* Go through all rows once more, to print any outcome that is missing from `finished`. */
   self->n_in_order = 0;
   show_in_order (self, TRUE);
   hw_cli_bar_clear (&self->bar);

@@ -76,6 +76,7 @@ append_item (GString *word, const Placeholder *placeholder, const char *item)
   g_autofree char *folder = NULL;
   char *name, *dot;
 
+  /* Every placeholder but the first, {}, ignores trailing slashes. */
   for (gsize n = strlen (path); placeholder != placeholders && n > 1 && path[n - 1] == '/'; n--)
     path[n - 1] = '\0';
   folder = g_path_get_dirname (path);

@@ -71,6 +71,8 @@ expire_record (HwRunQueue *queue, const char *record)
 {
   int lock = hw_run_record_open (record, "command", O_RDWR, NULL);
 
+  /* Check all rows before discarding any job, so that a record that stays keeps its dead
+   * letters. */
   if ((lock < 0 || flock (lock, LOCK_EX | LOCK_NB) == 0) &&
       (queue == NULL || (check_or_discard_jobs (queue, record, FALSE) &&
                          check_or_discard_jobs (queue, record, TRUE))))

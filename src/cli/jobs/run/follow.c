@@ -23,7 +23,9 @@ typedef struct
   const HwRunCommand *command; /* nullable */
   GVariant *selector;
   HwRunCursor cursor;
-  /* A second cursor for standard output, if that stream is held back until the last attempt. */
+  /* A command with several attempts should write only the standard output of its final attempt to a
+   * file or a pipe. In that case, `cursor` skips standard output, and this second cursor prints it
+   * once no further attempt can follow. */
   HwRunCursor held;
   GError *print_error; /* owned, nullable */
   gboolean is_cancelled;
@@ -85,6 +87,7 @@ print (Follow *self, gboolean is_finished)
   if (self->print_error != NULL || !hw_run_job_reload (self->job, NULL) ||
       (!is_finished && mark->state == HW_RUN_DEAD_LETTER))
     return;
+  /* Only `headway output --follow` says where the output of a new start begins. */
   if (self->command == NULL && self->cursor.offset > 0 && self->cursor.n_starts != mark->n_starts)
     hw_cli_say (_ ("job %s has been started again"), HW_CLI_NUMBER (self->job->row.id));
   if (hw_run_output_copy (self->job, &self->cursor, &self->print_error) &&
@@ -94,7 +97,8 @@ print (Follow *self, gboolean is_finished)
     hw_run_set_signal (SIGPIPE);
 }
 
-/* Tells a user at a terminal, once, that the job has not started yet. */
+/* Tells a user at a terminal, once, that the job has not started yet. Says nothing if the user has
+ * already been told that the queue is paused or the disk is full. */
 static void
 explain (Follow *self)
 {
@@ -109,7 +113,8 @@ explain (Follow *self)
 }
 
 /* Whether a signal has interrupted the printing although the command has exited. This needs an
- * error, because the command's own exit status would hide that output is missing. */
+ * error, because the command's own exit status would hide that output is missing. SIGINT needs
+ * none, because this process then dies of that signal, and after SIGPIPE nobody reads the rest. */
 static gboolean
 is_cut_short (const HwRunJob *job, const GError *print_error)
 {
@@ -134,6 +139,8 @@ hw_run_follow (HwRunQueue *queue, HwRunJob *job, const HwRunCommand *command, GE
   g_autoptr (GError) print_error = NULL;
   int outcome = 0;
 
+  /* If printing fails, `headway output` stops, but `headway run --wait` still waits for its job,
+   * which it has to cancel after a closed pipe. */
   for (guint i = 1; outcome == 0 && cause == NULL && hw_run_get_signal () != SIGHUP &&
                     (self.print_error == NULL || command != NULL);
        i++)

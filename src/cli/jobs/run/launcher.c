@@ -42,6 +42,7 @@ set_stage (int lock, Stage stage)
 {
   struct timespec time = { stage };
 
+  /* Add 1 to the nice value, because a fraction of 0 means that the value is unknown. */
   if (stage == STAGE_RUNNING)
     time.tv_nsec = (MAX (getpriority (PRIO_PROCESS, 0), 0) + 1) * NICE_STEP_NS;
   futimens (lock, (struct timespec[]){ { .tv_nsec = UTIME_OMIT }, time });
@@ -547,6 +548,7 @@ hw_run_supervise_worker (HwRunQueue *queue, GError **error)
 gboolean
 hw_run_is_job_of (const char *name)
 {
+  /* How the file /proc/PID/cmdline of the worker ends; a NUL follows each argument. */
   g_autoptr (GString) tail =
                g_string_append (g_string_new_len ("\0run\0--worker\0--queue=", 22), name);
 

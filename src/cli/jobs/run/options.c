@@ -25,6 +25,7 @@ parse_priority (HwRunOptions *options, GError **error)
   return hw_cli_parse_priority (options->priority_text, &options->priority, error);
 }
 
+/* Parses the options that delay the start: --at, --in and --after. */
 static gboolean
 parse_holds (HwRunOptions *options, GError **error)
 {

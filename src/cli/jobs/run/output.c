@@ -13,7 +13,8 @@
 #include <unistd.h>
 
 #define COPY_BYTES ((gsize) 64 * 1024)
-#define TRAILER    1
+/* The header of the empty chunk of standard error that ends a complete file. */
+#define TRAILER 1
 
 static char *
 dup_path (const HwRunJob *job)
@@ -22,7 +23,9 @@ dup_path (const HwRunJob *job)
                           job->row.mark.n_starts);
 }
 
-/* Returns: 0 or an errno. */
+/* Writes to an output file, or to a stream of this process, which may be a non-blocking pipe. Gives
+ * up after a signal (see signals.h), because the reader of a pipe may never make room. Returns: 0
+ * or an errno. */
 static int
 write_all (int fd, const char *bytes, gsize length)
 {
@@ -98,6 +101,8 @@ copy_chunks (int fd, const char *path, HwRunCursor *cursor, GError **error)
         if (n != sizeof header)
           break;
         cursor->n_left = header / 2;
+        /* The trailer must not change `stream`, which tells the caller where an unfinished line was
+         * printed. */
         if (cursor->n_left > 0)
           cursor->stream = header % 2 == 1 ? STDERR_FILENO : STDOUT_FILENO;
       }
@@ -152,6 +157,8 @@ gboolean
 hw_run_output_check (const HwRunJob *job, gboolean is_finished, GError **error)
 {
   const HwRunMark *mark = &job->row.mark;
+  /* If a finished job is still marked as started, its outcome was never saved or a power cut has
+   * lost it. The mark then cannot tell whether there was output. */
   gboolean has_lost_mark = is_finished && mark->state == HW_RUN_STARTED;
 
   if ((!has_lost_mark && !hw_run_mark_has_output (mark)) || is_complete (job))

@@ -333,6 +333,7 @@ create_bus (
                                                  KEEP_BYTES),
                            FALSE, &cause))
         {
+          /* Keep NAME.new if the bus may have been created in spite of the error. */
           if (!g_error_matches (cause, HEADWAY_ERROR, HEADWAY_ERROR_UNAVAILABLE) &&
               !g_error_matches (cause, HEADWAY_ERROR, HEADWAY_ERROR_IN_DOUBT))
             g_rmdir (draft);

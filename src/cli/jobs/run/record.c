@@ -17,8 +17,9 @@
 
 #define COMMAND_TYPE   "(aayaayayuub)"
 #define COMMAND_FORMAT "(^aay^aay^ayuub)"
-#define NEW_KEY        "entry"
-#define ROWS_PER_READ  1024
+/* The key in `_meta` that replaces "record" if version 0.4 must not run the job; see record.h. */
+#define NEW_KEY       "entry"
+#define ROWS_PER_READ 1024
 
 G_STATIC_ASSERT (sizeof (HwRunRow) == 32);
 
@@ -364,6 +365,8 @@ hw_run_job_load_event (const char *parent, guint64 id, const char *meta, GError 
       hw_run_set_file_error (record, error);
       return NULL;
     }
+  /* Read a row without an id again, because the publisher may have written the id and unlocked the
+   * file since the first read. */
   if (self == NULL || (self->row.id == 0 && !hw_run_job_reload (self, error)))
     return NULL;
   return self->row.id == id || set_missing (record, error) ? g_steal_pointer (&self) : NULL;
@@ -425,6 +428,7 @@ hw_run_job_confirm (HwRunJob *self, GError **error)
   if (mark->state == HW_RUN_STARTED)
     mark->cause = HW_RUN_INTERRUPTED;
   mark->state = HW_RUN_DEAD_LETTER;
+  /* Reset the count, so that a retry by the user gets all attempts again. */
   mark->n_failures &= HW_RUN_HAS_OUTPUT;
   return hw_run_job_save_mark (self, error);
 }

@@ -34,12 +34,15 @@ G_BEGIN_DECLS
 #define HW_RUN_UNREAD "unread"
 
 /* A flag that shares `n_failures` with the count. It is set when the job has ended and its output
- * file was written completely. */
+ * file was written completely, so that a lost file can be told from a command that printed nothing.
+ * It is never set in the states HW_RUN_QUEUED and HW_RUN_STARTED. */
 #define HW_RUN_HAS_OUTPUT 0x8000
 /* A value of `shown_start`: --continue has queued the row again, and none of its new starts has
  * been printed. */
 #define HW_RUN_RESENT 0x10000
 
+/* The order matters: from HW_RUN_SUCCEEDED on, the job has ended, and from HW_RUN_FAILED on, it has
+ * not succeeded. */
 typedef enum
 {
   HW_RUN_QUEUED,
@@ -51,6 +54,7 @@ typedef enum
   HW_RUN_DEAD_LETTER,
 } HwRunState;
 
+/* How an attempt has ended. "The code" is the member `code` of the mark. */
 typedef enum
 {
   HW_RUN_EXITED, /* the code is the status */

@@ -77,6 +77,8 @@ prepare_job (GVariant *listed, HwRunJob *job, gboolean has_ids, gint64 *correcti
       hw_run_record_remove (job->record, HW_RUN_HALTED);
       return hw_run_job_confirm (job, error);
     }
+  /* headwayd lists a job as running while it keeps its place between two attempts; see
+   * begin_pause() in worker.c. */
   if (hw_cli_dbus_has_text (listed, "state", "running") && mark->state == HW_RUN_QUEUED &&
       mark->n_failures > 0)
     {

@@ -190,6 +190,7 @@ add_terms (HwRunCommand *command, const HwRunOptions *options)
   command->has_nice = TRUE;
   command->nice = getpriority (PRIO_PROCESS, 0);
   command->at_us = options->at_us;
+  /* With several attempts, the streams stay apart, because follow.c may hold back one of them. */
   command->merges_output =
     options->waits && !options->is_batch && command->attempts == 1 && has_one_output ();
   if (options->after->len == 0)
@@ -284,6 +285,8 @@ check_versions (HwRunQueue *queue, HwRunCommand *command, GError **error)
                                  ? headway_client_describe_group (queue->client, queue->name,
                                                                   HW_RUN_GROUP, NULL, NULL)
                                  : NULL;
+  /* An old headwayd cannot postpone jobs, and so does not count postponed ones. The limit of a
+   * batch needs postponing too, but is dropped instead of refused. */
   gboolean is_daemon_old = group != NULL && !g_variant_lookup (group, "postponed", "t", NULL);
 
   if (is_daemon_old)
@@ -437,6 +440,7 @@ queue_command (HwCli *cli, const HwRunOptions *options, const char *name, mode_t
   if (!check_after (cli, name, &command, &error) ||
       (queue = ensure_queue (cli, name, options, &error)) == NULL)
     return hw_cli_fail (error);
+  /* Without a command, the call has only set the limit of the queue with --parallel. */
   if (command.arguments[0] == NULL)
     return hw_run_resume_queue (queue, &error) ? HW_CLI_EXIT_OK : hw_cli_fail (error);
   return submit (queue, &command, earlier, options);
@@ -464,6 +468,7 @@ run (HwCli *cli, gpointer user_data)
   gboolean is_batch = options->is_batch || options->continued != NULL;
   const char *default_name = is_batch ? HW_RUN_BATCH_QUEUE : HW_RUN_QUEUE;
   const char *name = options->queue != NULL ? options->queue : default_name;
+  /* The files of the queue are private, but the command gets the original umask. */
   mode_t mask = umask (077);
   g_autoptr (HwRunQueue) queue = NULL;
   g_autoptr (GError) error = NULL;

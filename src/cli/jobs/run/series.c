@@ -270,6 +270,7 @@ park (HwRunSeries *series, const HwRunJob *job, HeadwayJob *delivery, char *reas
   return HW_RUN_VERDICT_SETTLED;
 }
 
+/* Marks @job as failed without running its command, and without further attempts. */
 static HwRunVerdict
 refuse (HwRunJob *job, HwRunCause cause, int code)
 {
@@ -525,6 +526,8 @@ hw_run_roster_tick (HwRunRoster *self)
     {
       update_cap (self, series);
       drop_cancelled (self, series->retried, IDS_PER_CALL);
+      /* A cancelled job is never delivered again, so at the front of `parked` it would count
+       * against the limit of its batch for ever. */
       for (guint i = 0; i < CALLS_PER_WAKE && series->n_running < series->cap &&
                         drop_cancelled (self, series->parked, i == 0 ? series->cap : IDS_PER_CALL);)
         i++;

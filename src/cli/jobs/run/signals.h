@@ -7,6 +7,7 @@
 
 G_BEGIN_DECLS
 
+/* Catches SIGINT, SIGTERM and, unless it is ignored as under nohup, SIGHUP. */
 void hw_run_catch_signals (void);
 /* Returns: SIGINT, SIGTERM, SIGHUP, SIGPIPE or 0. */
 int hw_run_get_signal (void);

@@ -34,7 +34,8 @@ void hw_run_task_add_delivery (HwRunTask *self, HeadwayJob *delivery);
 gboolean hw_run_task_has_lost_lease (HwRunTask *self);
 /* Ends the command, beginning with SIGINT after a Ctrl-C of its caller, and else with SIGTERM. */
 void hw_run_task_cancel (HwRunTask *self);
-/* Sends SIGTERM, and SIGKILL later or on the second call. */
+/* Ends the command because the worker is stopping. Sends SIGTERM and later SIGKILL, or SIGKILL at
+ * once if the command is already being ended. */
 void hw_run_task_interrupt (HwRunTask *self);
 
 G_END_DECLS

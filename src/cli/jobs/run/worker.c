@@ -39,8 +39,10 @@
  * job. If a command ends sooner, the request that follows also carries the acknowledgment, which
  * saves a round trip. The worker still has to ask in the end, to learn of a changed limit or a
  * repeated delivery. */
-#define FULL_MS          100
-#define BINDING_MS       2
+#define FULL_MS 100
+/* How long to wait for a publisher that has yet to write the id of a job into its row. */
+#define BINDING_MS 2
+
 #define CONFIRM_MS       2000
 #define CONFIRM_IDS_MAX  1024
 #define FDS_PER_TASK     4
@@ -366,6 +368,8 @@ handle (Worker *self, HeadwayJob *delivery)
                                : NULL;
   HwRunSeries *series = job != NULL ? hw_run_roster_get (self->roster, job->record, &error) : NULL;
 
+  /* Forget an earlier failure of this job, so that a late confirmation cannot overwrite the mark
+   * with an outdated copy. */
   g_hash_table_remove (self->failures, &id);
   g_hash_table_remove (self->asked, &id);
   if (series != NULL && job->row.mark.state == HW_RUN_STARTED)
@@ -488,6 +492,8 @@ take_if_wanted (Worker *self)
     take (self);
 }
 
+/* Handles the queued deliveries in order, asks for another job if there is room, and sets the timer
+ * for whatever has to wait. */
 static void
 advance (Worker *self)
 {
@@ -533,6 +539,7 @@ on_signal (gpointer user_data)
   return G_SOURCE_CONTINUE;
 }
 
+/* "awaited" means that the bus does not exist, so the queue has been closed. */
 static void
 on_awaited (Worker *self)
 {
@@ -668,6 +675,7 @@ hw_run_work (HwRunQueue *queue)
   g_source_remove (tick);
   if (self.hands_over && successor != NULL)
     hw_run_address_hand_over (queue, successor);
+  /* Keep the main loop running while the expiry finishes, so that a signal can end it early. */
   while (g_atomic_int_get (&self.expiry.is_busy))
     if (!g_main_context_iteration (NULL, FALSE))
       g_usleep (FULL_MS * G_TIME_SPAN_MILLISECOND / 10);
