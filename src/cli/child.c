@@ -78,7 +78,8 @@ struct _HwCliChild
   guint poll;
   gint64 term_us; /* when SIGTERM follows a SIGINT; 0: none is pending */
   gint64 kill_us; /* when the session gets SIGKILL; 0: it may outlive the command */
-  /* After the command has exited: until when to wait for further output, if output is kept. */
+  /* After the command has exited: until when to wait for further output. It stays 0 without
+   * `on_output` or `keeps_ends`. */
   gint64 linger_us;
   gboolean has_exited;
   HwCliChildResult result; /* without its texts */
@@ -341,6 +342,10 @@ read_lingering_output (HwCliChild *self)
           read_pipe (self, self->error_pipe, take_errors));
 }
 
+/* Runs after the command has exited or has been signalled, and repeats until the callback is due.
+ * While `kill_us` is set, it sends the signals that are due and waits until the session is empty,
+ * but at most ABANDON_DELAY_US beyond `kill_us`. Otherwise the command has ended by itself, and
+ * this waits only for lingering output. */
 static void
 poll_session (gpointer user_data)
 {
@@ -471,7 +476,7 @@ typedef struct
 
 /* Runs in the child before execve(). The command gets a session of its own, so that it does not get
  * the Ctrl-C of the terminal, and cannot be stopped for using the terminal. PR_SET_PDEATHSIG makes
- * the kernel kill the command if this process dies while it has no watchdog. */
+ * the kernel kill the command if the parent dies, even while there is no watchdog. */
 static void
 set_up_child (gpointer user_data)
 {
@@ -649,7 +654,7 @@ hw_cli_child_start (const HwCliChildOptions *options,
     .keeps_ends = options->keeps_ends,
     .output_max = options->output_max,
     .timeout_ms = options->timeout_ms,
-    .result = { .status = -1, .signal = SIGKILL },
+    .result = { .status = -1, .signal = SIGKILL }, /* for a command that never exits */
   };
   has_started = open_output (options, output, error) &&
                 (options->on_progress == NULL || g_unix_open_pipe (progress, FD_CLOEXEC, error)) &&

@@ -58,7 +58,7 @@ typedef struct
   const GString *input;           /* nullable */
   guint timeout_ms;               /* 0: no limit */
   gsize output_max;               /* 0: standard output goes to ours */
-  gboolean keeps_ends;            /* standard output is read too, and passed through */
+  gboolean keeps_ends;            /* fills `output_end`; the output still goes to ours */
   HwCliChildLineFunc on_progress; /* nullable: gets each line that is written to descriptor 3 */
   /* Nullable: cancelling it sends SIGTERM to the session, and later SIGKILL. */
   GCancellable *cancellable;

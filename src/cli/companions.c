@@ -188,6 +188,7 @@ hw_cli_watchdog_follow (HeadwayClient *client)
   if (connection == NULL || connection == watchdog_connection)
     return;
   prepare_watchdog (connection);
+  /* on_watchdog_died() then starts the replacement, which gets the new connection. */
   if (watchdog != NULL)
     g_subprocess_force_exit (watchdog);
 }
@@ -254,6 +255,8 @@ is_awaited (int fd)
   return fstat (fd, &status) == 0 && (S_ISFIFO (status.st_mode) || S_ISSOCK (status.st_mode));
 }
 
+/* Runs at the exit. Waits until the relays that would die with this process have ended, which
+ * closes `alive`, but at most until LINGER_US after the start of the last relay. */
 static void
 await_relays (void)
 {

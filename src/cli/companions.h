@@ -18,6 +18,7 @@ void hw_cli_watchdog_start (HeadwayClient *client, char **successor);
 void hw_cli_watchdog_follow (HeadwayClient *client);
 /* Tells the watchdog not to run the successor, because this process is ending on purpose. */
 void hw_cli_watchdog_dismiss (void);
+/* Adds @session to the watched sessions, or removes it. */
 void hw_cli_watchdog_set (GPid session, gboolean is_watched);
 
 /* Adds the session of a new child to the watched ones, until the next hw_cli_watchdog_set(). The

@@ -18,7 +18,8 @@ HwCliCursorLock *hw_cli_cursor_lock_new (const char *path, GError **error);
 void hw_cli_cursor_lock_free (HwCliCursorLock *self);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwCliCursorLock, hw_cli_cursor_lock_free)
 
-/* @position: (out) (transfer full) (nullable): NULL if the file is missing or empty. */
+/* @position: (out) (transfer full) (nullable): NULL if the file is missing or empty. The ranges of
+ * ids in the file are added to @ahead. */
 gboolean hw_cli_cursor_file_load (const char *path,
                                   char **position,
                                   HwCliIdRanges *ahead,

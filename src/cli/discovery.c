@@ -12,7 +12,9 @@
 
 /* Returns: (transfer full) (nullable): the path of the HTTP socket of the user's headwayd. Without
  * XDG_RUNTIME_DIR, headwayd puts it in the cache directory. g_get_user_runtime_dir() has the same
- * fallback, but is not used, because it would create that directory. */
+ * fallback, but is not used, because it would create that directory. If this process has
+ * XDG_RUNTIME_DIR, a socket in the cache directory counts only while a headwayd is running
+ * there. */
 static char *
 find_socket (const char *runtime_dir)
 {
@@ -69,8 +71,9 @@ has_owner (const char *message_bus)
 }
 
 /* Whether a headwayd serves @socket_path but is not on @message_bus, so that a call there would
- * start a second headwayd. The mark of the socket is checked again at the end, because the name may
- * have no owner only because headwayd is stopping, and it gives up its mark before its name. */
+ * start a second headwayd. A running headwayd holds a lock (base/serving.h). The lock is checked
+ * again at the end, because the D-Bus name may have no owner only because headwayd is stopping, and
+ * headwayd releases the lock before the name. */
 static gboolean
 runs_elsewhere (const char *socket_path, const char *message_bus)
 {

@@ -49,6 +49,8 @@ find (const HwCliIdRanges *self, guint64 id)
   return place;
 }
 
+/* Joins @range to the previous range if they touch, but never to the next one. So the ranges of a
+ * set can be adjacent, but do not overlap. */
 static void
 insert (HwCliIdRanges *self, guint place, Range range)
 {

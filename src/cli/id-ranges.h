@@ -10,8 +10,10 @@ G_BEGIN_DECLS
 /**
  * HwCliIdRanges:
  *
- * The ids that `log --fair` has printed ahead of its position, which its cursor file keeps for the
- * next run. A full set forgets its lowest range, so those events may be printed twice.
+ * The ids that `log --fair` has printed ahead of its position. Fair delivery is not in the order of
+ * ids, and the position stays below the oldest event that is still to come. The cursor file keeps
+ * this set, so that the next run can skip these events. A full set forgets its lowest range, whose
+ * events may then be printed twice.
  */
 typedef struct _HwCliIdRanges HwCliIdRanges;
 
@@ -26,7 +28,8 @@ void hw_cli_id_ranges_forget_up_to (HwCliIdRanges *self, guint64 id);
 
 /* Appends a line break and FIRST-LAST for each range. */
 void hw_cli_id_ranges_print (const HwCliIdRanges *self, GString *text);
-/* Returns: FALSE unless @line is such a range, and lies above all others. */
+/* Adds the range in @line. Returns: FALSE unless @line has the form FIRST-LAST, and lies above all
+ * ranges of the set. */
 gboolean hw_cli_id_ranges_parse_line (HwCliIdRanges *self, const char *line);
 
 G_END_DECLS

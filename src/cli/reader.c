@@ -18,8 +18,8 @@
 
 #define SAVE_INTERVAL_MS 1000
 
-/* A position, and the length of the output up to it. The position can be saved once that much
- * output has been read. */
+/* A position, and the length of the output up to it. The position can be saved once the next
+ * program in the pipeline has read that much. */
 typedef struct
 {
   char *position; /* owned, nullable: as the cursor file has it */
@@ -34,23 +34,23 @@ typedef struct
   HwCliFormat format;
   Mark printed; /* after the events in the output buffer */
   Mark written; /* after the events that have left the buffer */
-  /* An earlier value of `written`, which the reader of a pipe reaches first. It is kept so that a
-   * position gets saved even if that reader never catches up. */
+  /* An earlier value of `written`. It is kept so that a position gets saved even if the next
+   * program in the pipeline never catches up with `written`. */
   Mark candidate;
   guint64 n_bytes; /* the total length of the output */
   guint64 n_printed;
-  gboolean was_open;
-  gboolean was_live;
-  gboolean has_resumed;
-  gboolean is_idle;    /* all events that were taken from the subscription are written */
-  char *saved;         /* owned, nullable: the position that this run has saved last */
-  gboolean is_waiting; /* the user has been told that the connection is lost */
+  gboolean was_open;    /* headwayd has accepted the subscription at least once */
+  gboolean was_live;    /* the subscription has reached the live events at least once */
+  gboolean has_resumed; /* the subscription has reconnected after `is_waiting` was set */
+  gboolean is_idle;     /* all events that were taken from the subscription are written */
+  char *saved;          /* owned, nullable: the position that this run has saved last */
+  gboolean is_waiting;  /* the user has been told that the connection is lost */
   /* The end of the replay has been received, although its events may still be in the output
    * buffer. */
   gboolean is_replay_read;
   gboolean is_replay_written;
-  gboolean has_lost;
-  int status; /* -1 until the command exits */
+  gboolean has_lost; /* a notice has reported lost events */
+  int status;        /* -1 until the command exits */
 } Reader;
 
 /* The first status counts. */
@@ -84,7 +84,8 @@ hw_cli_read_options_check (HwCliReadOptions *options, GError **error)
   if (options->until_us > 0 && options->since_us > options->until_us)
     return hw_cli_refuse (error, _ ("--since=%s is later than --until=%s"), options->since_text,
                           options->until_text);
-  /* The library takes 0 for "not given", and without a start it replays nothing. */
+  /* --last=0 asks for no stored events, but the library takes 0 for "not given". So remove the
+   * other start options, because without any the library replays nothing. */
   if (options->last_text != NULL && options->last == 0)
     {
       g_clear_pointer (&options->after, g_free);
@@ -105,15 +106,17 @@ get_last_id (Reader *self)
   return id;
 }
 
+/* Whether the read continues from a position. `0` only means the oldest stored event. */
 static gboolean
 has_position (const HwCliReadOptions *options)
 {
   return options->after != NULL && !g_str_equal (options->after, "0");
 }
 
-/* An unreachable daemon at the start is an error, because the user may have named the wrong one.
- * One that cannot resume from the position yet has been reached. A closed bus is an error too,
- * because the next bus of its name could come and go between two attempts. */
+/* Called when the library is going to try again. If the very first attempt has failed, the command
+ * fails instead: the user may have named the wrong daemon, and if the bus is being closed, its
+ * successor of the same name could come and go unnoticed between two attempts. The exception is a
+ * daemon that answers that it cannot resume from the position yet. */
 static void
 on_waiting (Reader *self, const GError *reason)
 {
@@ -142,6 +145,8 @@ on_state (Reader *self)
   self->is_waiting = FALSE;
 }
 
+/* Tells the user that the bus does not exist yet. The bus `headway` is left out, because nobody has
+ * to create it: it exists whenever it has subscribers (decision 185). */
 static void
 on_awaited (Reader *self)
 {
@@ -161,6 +166,8 @@ move_mark (Mark *to, Mark *from)
   *to = (Mark){ g_steal_pointer (&from->position), from->n_bytes };
 }
 
+/* Sets the mark `printed` to the current position. This counts the whole output buffer as new, so
+ * call it only once before each flush, or while the buffer is empty. */
 static void
 note_printed (Reader *self)
 {
@@ -194,6 +201,8 @@ note_written (Reader *self)
   move_mark (&self->written, &self->printed);
 }
 
+/* Whether the output up to @mark has left the pipe. At least `written.n_bytes` have entered it;
+ * move_mark() leaves that number in place. */
 static gboolean
 has_been_read (Reader *self, const Mark *mark)
 {
@@ -201,8 +210,9 @@ has_been_read (Reader *self, const Mark *mark)
          mark->n_bytes + hw_cli_output_count_unread (self->output) <= self->written.n_bytes;
 }
 
-/* Saves the latest position whose output has been read. Events that are still in a pipe are lost if
- * its reader fails, so they do not count as delivered yet. */
+/* Saves `written` if its output has been read, or else `candidate` if its output has. Events that
+ * are still in a pipe are lost if the next program fails, so they do not count as delivered yet. A
+ * failure to save replaces even an exit status that has been chosen already. */
 static gboolean
 save_position (gpointer user_data)
 {
@@ -226,7 +236,8 @@ save_position (gpointer user_data)
 }
 
 /* Follows the position when it moves while nothing is printed. The first position is saved at once,
- * because the next run would otherwise choose its start anew. */
+ * because the next run would otherwise choose its start anew. So is each further one, until the
+ * saved position has an epoch. */
 static void
 on_position (Reader *self)
 {
@@ -247,6 +258,8 @@ forget_marks (Reader *self)
   g_clear_pointer (&self->candidate.position, g_free);
 }
 
+/* Saves the position at the exit. Without --follow, this first waits until the pipe is empty, so
+ * that the position covers the whole output. */
 static void
 save_last_position (Reader *self)
 {
@@ -278,8 +291,9 @@ print_notice (Reader *self, HeadwayEvent *notice)
    * printed. */
   if (self->options->ahead != NULL && g_strcmp0 (reason, "unknown_position") == 0)
     hw_cli_id_ranges_forget_up_to (self->options->ahead, HW_ID_MAX);
-  /* The gap of an old crash or restore stays in the log. It hides nothing that is stored, so it
-   * counts as a loss only if this reader continues from a position or has been live. */
+  /* The gap of an old crash or restore, with the reason `restart`, stays in the history of the bus,
+   * so later replays get it although they get all stored events. It therefore counts as a loss only
+   * if this command continues from a position or has been live. */
   if (is_loss &&
       (g_strcmp0 (reason, "restart") != 0 || has_position (self->options) || self->was_live))
     self->has_lost = TRUE;
@@ -299,6 +313,7 @@ print_notice (Reader *self, HeadwayEvent *notice)
    * that it exists now. */
   if (self->has_resumed && g_str_equal (type, "replay_complete"))
     on_awaited (self);
+  /* `dead` is the reason of the notice `closed` for a subscriber that has stopped reading. */
   if (g_str_equal (type, "client_evicted") || g_strcmp0 (reason, "dead") == 0)
     hw_cli_say (_ ("evicted by headwayd; resuming after event %s"),
                 HW_CLI_NUMBER (get_last_id (self)));
@@ -327,6 +342,8 @@ is_enough (Reader *self)
   return self->options->count > 0 && self->n_printed >= self->options->count;
 }
 
+/* Called after a flush, or with EPIPE when the next program in the pipeline exits. That exit is a
+ * normal end, as with `| head`, unless there is a cursor file. */
 static void
 on_written (int error_number, gpointer user_data)
 {
@@ -335,7 +352,7 @@ on_written (int error_number, gpointer user_data)
   if (error_number != 0 && (error_number != EPIPE || self->options->cursor_file != NULL))
     {
       hw_cli_say (_ ("cannot write to standard output: %s"), g_strerror (error_number));
-      /* Save no further position, because a reader that has exited may not have processed what it
+      /* Save no further position, because a program that has exited may not have processed what it
        * was sent. */
       if (error_number == EPIPE)
         forget_marks (self);
@@ -385,6 +402,8 @@ on_next (GObject *source, GAsyncResult *result, gpointer user_data)
 
 /* --- Start and exit ------------------------------------------------------------------------- */
 
+/* Whether a replay was requested or has begun, and its end has not been written yet. A bus that
+ * does not exist has nothing to replay. */
 static gboolean
 is_replay_incomplete (Reader *self)
 {
@@ -443,6 +462,8 @@ hw_cli_read (HeadwaySubscription *subscription, const HwCliReadOptions *options,
   self.format.colour = hw_cli_output_has_colour (output);
   self.format.is_terminal = isatty (STDOUT_FILENO);
   hw_cli_explain_patterns (options->words + 1);
+  /* Principals take turns only while their events wait in headwayd. In a long pipe, a flood would
+   * delay the events of the other principals. */
   if (headway_subscription_get_fair (subscription))
     hw_cli_output_shorten (output);
   if (options->follow)

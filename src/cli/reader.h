@@ -8,12 +8,13 @@
 
 G_BEGIN_DECLS
 
-/* The options that `sub` and `log` share. The texts are as GOption wrote them. */
+/* The options that `sub` and `log` share. The texts are as given on the command line, and
+ * hw_cli_read_options_check() parses them into `last`, `since_us` and `until_us`. */
 typedef struct
 {
   char **words; /* owned: the bus, then the patterns */
   char **types; /* owned, nullable, as are the texts below */
-  char *after;
+  char *after;  /* the position to start after; `log` may take it from the cursor file */
   char *last_text;
   char *since_text;
   char *until_text;
@@ -24,7 +25,9 @@ typedef struct
   guint64 count;
   guint64 timeout_ms;
   HwCliFormat format;
-  HwCliIdRanges *ahead; /* borrowed; NULL without `cursor_file` */
+  /* Borrowed: the ids above the position that this or an earlier run has printed. NULL without
+   * `cursor_file`. */
+  HwCliIdRanges *ahead;
   gboolean follow;
   gboolean is_fair;
   gboolean is_log; /* standard output has only events, and a gap changes the exit status */

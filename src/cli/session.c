@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Linux has no call that signals a session or waits for it, so its members are looked up in /proc.
- * The id of a session is not used again while it has a member. */
+ * The kernel does not reuse the id of a session while it has a member, so the id stays valid after
+ * the process that created the session has exited. */
 #include "config.h"
 
 #include "cli/session.h"
@@ -12,7 +13,8 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-/* Like fork(), but the new process is a child of our parent. */
+/* Like fork(), but the new process is a child of our parent. On s390, the first two arguments of
+ * the system call are swapped. */
 static long
 fork_sibling (void)
 {
@@ -23,9 +25,10 @@ fork_sibling (void)
 #endif
 }
 
-/* The command must not lead the session, because setpgid() fails for a session leader. So this
- * process creates the session, forks the process for the command, and exits. Where that fork is not
- * possible, as under qemu-user, the command leads the session itself. */
+/* The command must not lead the session, because a program that calls setpgid() or setpgrp() for
+ * itself would then get EPERM. So this process creates the session, forks the process for the
+ * command, and exits. Both store the pid of the command in @self, in either order. Where that fork
+ * is not possible, as under qemu-user, the command leads the session itself. */
 void
 hw_cli_session_enter (HwCliSession *self)
 {
@@ -45,6 +48,8 @@ hw_cli_session_enter (HwCliSession *self)
   setpgid (0, 0);
 }
 
+/* Whether the process exists and is not a zombie. Its state follows its name, which is in
+ * parentheses and may itself contain some. */
 static gboolean
 is_running (const char *pid)
 {
@@ -73,6 +78,8 @@ hw_cli_session_signal (const HwCliSession *self, int number)
       pid_t pid = (pid_t) strtol (name, NULL, 10);
       pid_t group = pid > 0 && getsid (pid) == self->id ? getpgid (pid) : -1;
 
+      /* Skip the processes of other sessions. Group 1 is skipped too, because kill() takes -1 for
+       * all processes. */
       if (group <= 1)
         continue;
       g_hash_table_add (groups, GINT_TO_POINTER (group));

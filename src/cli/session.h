@@ -17,9 +17,10 @@ typedef struct
   GPid command; /* the leader of the first process group */
 } HwCliSession;
 
-/* Call this between fork() and execve(), with @self in memory that is shared with the parent. It
- * returns in the process that is to run the command, which is a child of the same parent. The
- * parent has to reap both processes if their ids differ. Async-signal-safe. */
+/* Call this between fork() and execve(), with @self in memory that is shared with the parent. The
+ * calling process normally forks a sibling and exits, and the call returns in the sibling, which is
+ * to run the command. If `id` and `command` differ, the parent has to reap both.
+ * Async-signal-safe. */
 void hw_cli_session_enter (HwCliSession *self);
 
 /* Sends the signal @number, or none for 0, to each process group of the session. Returns: whether

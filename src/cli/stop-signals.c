@@ -18,6 +18,7 @@ static int n_reported;
 gboolean
 hw_cli_signal_is_repeat (int number)
 {
+  /* `is_timed` tells that `first_us` is set. Another handler may run before that. */
   static int has_begun, is_timed;
   static gint64 first_us;
 
