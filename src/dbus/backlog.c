@@ -17,7 +17,8 @@
 #define LARGE_BYTES (32 * 1024)
 
 /* One main loop iteration reads at most SORTED_MAX messages. It handles up to HW_DISPATCH_EVENTS of
- * them directly, and as many from the queues. Each of the two phases ends after SLICE_US. */
+ * them directly, and then as many from the queues. Each of the two phases handles messages for
+ * about SLICE_US at most. After that, the first phase goes on reading, but queues the messages. */
 #define SORTED_MAX 4096
 #define SLICE_US   (2 * G_TIME_SPAN_MILLISECOND)
 /* After this much work, the backlog skips one main loop iteration, so that the sources of a lower
@@ -419,6 +420,8 @@ prepare (GSource *source, int *timeout_ms)
   return self->busy_us < BUSY_US && has_work (self);
 }
 
+/* GLib calls this only if prepare() has returned FALSE, that is, when the backlog is idle or skips
+ * an iteration. Both end a busy period. */
 static gboolean
 check (GSource *source)
 {

@@ -36,7 +36,7 @@ typedef struct
   char *destination; /* owned */
   HwDBusAnswerFunc func;
   gpointer user_data;
-  gboolean is_answered;
+  gboolean is_answered; /* its reply has arrived, and may still be waiting in the backlog */
 } Call;
 
 struct _HwDBusConnection
@@ -54,7 +54,7 @@ struct _HwDBusConnection
   GSource *writer;   /* owned */
   gpointer blocked;  /* nullable: the tag of the socket in `writer`, while the socket is full */
   gboolean was_full; /* the output has been full since `writable` was last emitted */
-  gboolean has_lost_calls;
+  gboolean has_lost_calls; /* the connection is closed, and fail_calls() has to run */
 };
 
 typedef struct

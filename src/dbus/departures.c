@@ -7,7 +7,8 @@
  * by at most this. */
 #define WAIT_US (2 * G_TIME_SPAN_SECOND)
 /* A connection also stops waiting when it has queued this much, which is long before the backlog
- * would refuse its further calls. */
+ * would refuse its further calls. A single call does not end the wait, however large it is, because
+ * HW_DBUS_BACKLOG_BYTES does not apply to a queue with only one message. */
 #define HELD_BYTES_MAX (HW_DBUS_BACKLOG_BYTES / 4)
 
 void
@@ -55,6 +56,8 @@ hw_dbus_stay_clear (HwDBusStay *self)
     }
 }
 
+/* Whether a connection of the same user had left before @self arrived, and still has calls. A
+ * connection that has not been identified yet has HW_UID_NOBODY, so no user waits for it. */
 static gboolean
 has_predecessor (const HwDBusStay *self)
 {

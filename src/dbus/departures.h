@@ -23,29 +23,30 @@ typedef struct
   GQueue waiting; /* HwDBusStay (borrowed): connections whose first call is held back */
 } HwDBusDepartures;
 
-/* When one connection arrived and left. Both times are values of the `count` of departures. It is
- * embedded in HwDBusPeer. */
+/* The stay of one connection, from the moment that headwayd first sees it until it disconnects.
+ * The `count` of departures serves as the clock, so A had left before B arrived if `departure` of A
+ * is at most `arrival` of B. This structure is embedded in HwDBusPeer. */
 typedef struct
 {
   HwDBusDepartures *all;  /* borrowed, outlives self */
   HwDBusQueue *queue;     /* borrowed, outlives self */
   const HwCaller *caller; /* borrowed, outlives self */
-  guint64 arrival;        /* 0 once its calls need not wait any more */
+  guint64 arrival;        /* reset to 0, which is before all departures, when the wait ends */
   guint64 departure;      /* 0 until it has left */
   GList departed_link;
   GList waiting_link;
   guint timer; /* source that ends the wait; set while this is in `waiting` */
 } HwDBusStay;
 
-/* Precondition: the connection has just arrived. */
+/* To be called when headwayd first sees the connection, which counts as its arrival. */
 void hw_dbus_stay_init (HwDBusStay *self,
                         HwDBusDepartures *all,
                         HwDBusQueue *queue,
                         const HwCaller *caller);
 /* Notes that the connection has left. Idempotent. */
 void hw_dbus_stay_depart (HwDBusStay *self);
-/* To be called when the connection has no calls any more. Wakes the queues that may have been
- * waiting for those calls. */
+/* To be called once, when headwayd forgets the connection and has handled or dropped all its calls.
+ * Wakes the queues that may have been waiting for those calls. */
 void hw_dbus_stay_clear (HwDBusStay *self);
 
 /* Returns: whether @call has to wait for a connection that has left. If so, its queue is woken when

@@ -17,7 +17,8 @@
  * of that bus in a round of watches.c. */
 #define POLL_US (G_TIME_SPAN_SECOND / 2)
 /* In a cluster, a listing costs the database several statements. So this longer interval applies,
- * unless this machine has recently been asked to change a group of the bus. */
+ * except for the same length of time after this machine was asked to create a group of the bus or
+ * to set its options, so that watchers see that change soon. */
 #define CLUSTER_POLL_US (5 * G_TIME_SPAN_SECOND)
 
 typedef struct
@@ -26,11 +27,11 @@ typedef struct
   HwBus *bus;              /* owned */
   char *name;              /* owned */
   const HwGroupInfo *info; /* borrowed while `then` runs */
-  HwDBusHandler then;      /* runs once `info` has been loaded */
+  HwDBusHandler then;      /* the Properties method that runs once `info` has been loaded */
 } GroupObject;
 
 /* The state of the periodic listing of the groups of one bus, which finds changes for the watchers
- * of those groups. The bus owns it. */
+ * of those groups. The bus owns it, so a request keeps it alive by holding the bus. */
 typedef struct
 {
   HwDBusDoor *door; /* owned while a request is under way, and else NULL */
@@ -62,6 +63,7 @@ on_loaded (HwDBusCall *call, const HwReply *reply, const GError *error)
 
   if (reply == NULL)
     {
+      /* The read fails, but its sender gets PropertiesChanged if the group is created later. */
       if (error->code == HW_ERROR_NO_SUCH_GROUP || error->code == HW_ERROR_CLOSED)
         hw_dbus_watches_await (call->door->watches, call, &hw_dbus_group_interface);
       hw_dbus_call_fail (call, g_error_copy (error));
@@ -96,6 +98,7 @@ may_watch (HwDBusDoor *door, const HwDBusPeer *peer, const char *path, GVariant 
   return hw_engine_check_topics (door->engine, &peer->caller, HW_VERB_WORK, bus, topics, NULL);
 }
 
+/* Covers the options and LostUnknown, which is the only count whose changes are signalled. */
 static guint64
 fingerprint (HwDBusObject *object)
 {
@@ -128,6 +131,7 @@ on_polled (const HwReply *reply, const GError *error, gpointer user_data)
     {
       const HwGroupInfo *info = &g_array_index (reply->items, HwGroupInfo, i);
       g_autofree char *path = hw_dbus_path_of_group (bus->log->name, info->name);
+      /* A partial object on the stack is enough, because watches.c only reads its properties. */
       GroupObject group = { .object = { &hw_dbus_group_interface, door, path }, .info = info };
 
       g_hash_table_add (poll->names, g_strdup (info->name));
@@ -135,6 +139,9 @@ on_polled (const HwReply *reply, const GError *error, gpointer user_data)
     }
 }
 
+/* Starts a listing of the groups of the bus if one is due. headwayd asks with all permissions,
+ * because may_watch() checks each watcher before it gets a signal. Returns: FALSE if the latest
+ * listing lacked the group of @object. */
 static gboolean
 poll_groups (HwDBusObject *object)
 {

@@ -22,7 +22,7 @@ typedef struct
   /* The reply of a take that waits for room; owns its `items` and references their events. */
   HwReply taken;
   HwDBusWaiter waiter;
-  GList link; /* in the takes of the door while its `data` is set */
+  GList link; /* while `data` is set: in `takes` of the door, which has all long polls */
 } Pending;
 
 /* A connection that has named a worker in a request. Its jobs are given back when it
@@ -122,6 +122,8 @@ on_reply (const HwReply *reply, const GError *error, gpointer user_data)
 
 /* --- Takes that end early -------------------------------------------------------------------- */
 
+/* Cancels the request if the engine has not replied yet, and otherwise releases the jobs that wait
+ * in `taken`. Either way `taken` has no jobs afterwards. */
 static void
 give_back (Pending *self)
 {
@@ -308,7 +310,8 @@ is_omitted (GVariant *argument, const HwRequest *request)
 }
 
 /* Parses the dictionary of options, which has those fields of the request that are not arguments of
- * the method. */
+ * the method. The arguments come first in the table of fields, so the bits of `given` are shifted
+ * past them. */
 static gboolean
 parse_options (GVariant *dict, HwRequest *request, GError **error)
 {

@@ -22,7 +22,7 @@ void hw_dbus_operation_run (
 
 /* Answers, without jobs, the waiting takes that have the same sender and path as @call. */
 void hw_dbus_take_cancel (HwDBusCall *call);
-/* Answers all waiting takes, because headwayd stops. */
+/* Fails all waiting calls of Take() and ListJobs(), because headwayd stops. */
 void hw_dbus_take_stop_all (HwDBusDoor *door);
 
 G_END_DECLS

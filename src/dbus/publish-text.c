@@ -18,8 +18,10 @@ typedef struct
   const char *bus;   /* borrowed from the call */
   const char *topic; /* borrowed from the call */
   GString *data;     /* owned */
-  guint64 cost_max;
+  guint64 cost_max;  /* the size limit for the event; see read_text() */
   HwDBusCharge charge;
+  /* Holds back the peer's later calls to the object of the bus, so that they cannot overtake this
+   * publish while the bus is being created. */
   HwDBusPromise *promise; /* owned until the bus is there */
 } Pending;
 
@@ -36,7 +38,8 @@ finish (Pending *self, guint64 id, const GError *error)
   g_free (self);
 }
 
-/* Refuses a publish that has not reached the engine, and so reports the refusal itself. */
+/* Like finish() with @error, but also counts the refusal in the metrics and passes it to the
+ * security monitor. The engine does that only for the publishes that reach it. */
 static void
 refuse (Pending *self, const GError *error)
 {
@@ -45,6 +48,8 @@ refuse (Pending *self, const GError *error)
   finish (self, 0, error);
 }
 
+/* Sets `data` to the JSON form of @text. An empty text becomes null, a valid JSON object or array
+ * stays as it is, and anything else becomes a string. */
 static gboolean
 read_text (Pending *self, const char *text, GError **error)
 {
@@ -71,6 +76,8 @@ read_text (Pending *self, const char *text, GError **error)
         self->cost_max, self->cost_max == max ? " (event-max-bytes)" : "");
       return FALSE;
     }
+  /* For the same reason, a text that grows beyond event-max-bytes is first checked against the rate
+   * limits. This check charges nothing. */
   if (cost > max && !hw_engine_check_rates (engine, &self->call->peer->caller, self->bus, cost,
                                             hw_clock_now (), error))
     return FALSE;
@@ -97,8 +104,8 @@ create_event (Pending *self, GError **error)
 }
 
 /* Checks the event before the bus is created, because a refused event must not create a bus. The
- * event is then discarded and made again later, because its principal depends on the storage of the
- * bus. */
+ * event is then discarded and made again later, because on a cluster bus its principal can get the
+ * name of this machine as a suffix, and the storage of the bus may not be known yet. */
 static gboolean
 check_event (Pending *self, GError **error)
 {
@@ -129,6 +136,8 @@ publish (Pending *self, HwBus *bus)
       return;
     }
   batch = hw_batch_new (1, on_published, self);
+  /* The engine uses this to recognize the `pre` handlers of the same connection, and to keep the
+   * order of its publishes that wait for handlers. */
   batch->origin = call->peer;
   hw_batch_add (batch, event);
   hw_engine_publish (call->door->engine, &call->peer->caller, bus, batch, hw_clock_now ());

@@ -44,7 +44,7 @@ typedef struct
   guint64 previous_serial; /* of the change before */
   guint64 added_serial;    /* of the change after which watchers need all properties */
   guint64 changed;         /* the set of properties that the latest change affected */
-  guint64 ever_changed;
+  guint64 ever_changed;    /* the union of all values of `changed` */
   GList link;
 } Subject;
 
@@ -77,7 +77,7 @@ struct _HwDBusWatches
   GTree *changes;      /* owned: serial (borrowed) → Subject (borrowed) */
   HwLedger *bytes;     /* owned */
   guint64 serial;
-  guint64 n_gone;
+  guint64 n_gone; /* how often the object of a subject has been found gone */
   guint n_wanting_managed;
   guint n_unpolled; /* the subjects that this round has yet to poll */
   guint n_unserved; /* the watchers that may still be owed a signal */
@@ -318,6 +318,7 @@ check_room (Watcher *watcher, gsize bytes, GError **error)
                             error);
 }
 
+/* If @watcher has no room for @bytes, drops all its watches of objects that do not exist yet. */
 static void
 displace_awaited (Watcher *watcher, gsize bytes)
 {
@@ -335,6 +336,9 @@ displace_awaited (Watcher *watcher, gsize bytes)
     hw_dbus_peer_report (watcher->peer, error);
 }
 
+/* Returns: whether @watcher has room for a new watch of @bytes. At the limit, its watches of
+ * deleted objects are dropped first. Those of objects that do not exist yet are dropped only for an
+ * object that @exists. */
 static gboolean
 make_room (Watcher *watcher, gsize bytes, gboolean exists, GError **error)
 {
@@ -389,6 +393,9 @@ watch (HwDBusWatches *self,
 
 /* --- Signals --------------------------------------------------------------------------------- */
 
+/* Returns: the set of properties that @watcher has to be sent. A subject does not keep a list of
+ * its changes, so a watcher that may have missed more than the latest one gets every property that
+ * has ever changed. */
 static guint64
 get_untold (const Watcher *watcher, const Subject *subject)
 {
