@@ -9,9 +9,9 @@ G_BEGIN_DECLS
 
 /**
  * hw_explain:
- * @who: names separated by spaces; "" for @asker
+ * @who: the names of the caller to explain, such as `uid:1000 group:adm`; "" for @asker
  * @topic: "" for all topics
- * @is_allowed: (out): TRUE if there was no question
+ * @is_allowed: (out): the decision; TRUE if @verb, @bus and @topic are all empty
  *
  * Explains an access decision or, with @verb, @bus and @topic empty, all permissions of @who.
  *

@@ -8,8 +8,8 @@
 
 #define LIFETIME_DAYS_MAX 36500
 
-/* The periodic check of tokens is too coarse for an expiry that is less than SOON_US away, so a
- * timer then checks every STEP_MS. One such timer serves all expiries of its owner. */
+/* hw_tokens_tick() is too infrequent for an expiry that is less than SOON_US away, so a timer then
+ * checks every STEP_MS. HwTokens and HwTickets each have one such timer for all their expiries. */
 #define SOON_US (2 * G_USEC_PER_SEC)
 #define STEP_MS 100
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* Bounded reads of the @directory of a process in `/proc`. They may block, so only worker threads
- * use them. */
+/* Bounded reads of the files of a process in `/proc`. @directory is a descriptor for the directory
+ * of that process. The reads may block, so only worker threads use them. */
 #pragma once
 
 #include <glib.h>

@@ -203,7 +203,7 @@ read_program (int directory)
   return (Program){ g_steal_pointer (&name), g_steal_pointer (&file), interpreter != NULL };
 }
 
-/* --- The program behind the command ---------------------------------------------------------- */
+/* --- The program that runs `headway` --------------------------------------------------------- */
 
 /* Whether a process only runs the command that it was given. This examines argv[0] instead of the
  * executable, because BusyBox and uutils have one executable for all their commands. */
@@ -247,8 +247,8 @@ is_shell (const char *argument)
 }
 
 /* Whether a process is a shell with `-c`. Such a shell may replace itself with its last command,
- * which then has another parent than the earlier commands. The caller skips these shells, so that
- * all the commands get the same name. */
+ * which then has another parent than the earlier commands. open_runner() skips these shells, so
+ * that all the commands get the same name. */
 static gboolean
 is_command_shell (int directory)
 {
@@ -275,7 +275,8 @@ is_command_shell (int directory)
 }
 
 /* Whether a process is an interpreter that a wrapper has started with the program text in an
- * argument, as in `xargs perl -e`. */
+ * argument, as in `xargs perl -e`. Such an interpreter has no script to take a name from, so
+ * open_runner() goes on to the program that runs the wrapper. */
 static gboolean
 is_code_of_wrapper (int directory)
 {
@@ -358,6 +359,9 @@ read_user_unit (int directory)
   return g_strdup (unit);
 }
 
+/* Returns the program that runs the `headway` process in @directory. If that is the user's systemd,
+ * the name is that of the unit of the process. The name is NULL if the program is unknown, or is a
+ * daemon such as sshd or cron, which says nothing about who is publishing. */
 static Program
 read_runner (int directory)
 {

@@ -8,13 +8,15 @@ G_BEGIN_DECLS
 
 /**
  * hw_program_read_name:
- * @directory: of the process in `/proc`
+ * @directory: a descriptor for the directory of the process in `/proc`
  * @file: (out) (transfer full) (nullable): the executable or script that the name comes from; NULL
- *   if it is not known for sure, or if the name comes from elsewhere
+ *   if it is not known for sure, or if the name is that of HEADWAY_PROGRAM or of a systemd unit.
+ *   It serves only to warn when two different files publish under one name.
  *
  * May block, so only worker threads call it.
  *
- * Returns: (transfer full) (nullable).
+ * Returns: (transfer full) (nullable): NULL if neither the executable nor the command line of the
+ *   process can be read.
  */
 char *hw_program_read_name (int directory, char **file);
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* A caller's folder can be on a mount that never answers. Each search therefore runs in its own
- * thread, which is abandoned after this time. No search begins while an abandoned thread is still
- * running, so that threads do not pile up. */
+ * thread, which is abandoned after PATIENCE_US. No search begins while an abandoned thread is still
+ * running, so that threads do not pile up. Scripts still get their names in the meantime, but
+ * headwayd cannot notice that two of them share a name. */
 #include "config.h"
 
 #include "access/script.h"
@@ -14,9 +15,9 @@
  * reference. */
 typedef struct
 {
-  char *stem;          /* owned */
+  char *stem;          /* owned: the absolute path to which search_run() appends endings */
   GAsyncQueue *answer; /* owned: gets the path (owned), or "" if there is no file */
-  gboolean is_overdue;
+  gboolean is_overdue; /* counted in `n_overdue`; unlocked, as only the last release reads it */
 } Search;
 
 static int n_overdue; /* atomic: the abandoned searches that are still running */
@@ -32,6 +33,8 @@ search_clear (gpointer data)
   g_async_queue_unref (self->answer);
 }
 
+/* Node.js and Python also accept a module without its extension, or a folder, so this tries the
+ * files that such an argument can stand for. */
 static gpointer
 search_run (gpointer data)
 {

@@ -15,9 +15,10 @@
 
 /* Proxies refuse request lines of more than 8 KiB. */
 #define TICKET_LENGTH_MAX  4096
-#define TICKET_LIFETIME_US (12 * G_TIME_SPAN_HOUR)
-/* The longest lifetime of a ticket that a user creates without a token. It is short because such a
- * ticket keeps the Unix groups that the user had, and administrators cannot list it. */
+#define TICKET_LIFETIME_US (12 * G_TIME_SPAN_HOUR) /* the default */
+/* The longest lifetime of a ticket that a user creates without a token, unless that user is root or
+ * runs headwayd. It is short because such a ticket keeps the Unix groups that the user had, and
+ * administrators cannot list it. */
 #define USER_TICKET_DAYS_MAX 7
 
 /* Expiry, bus, topics, origin, names of the maker; no names where the token itself has made it. */
@@ -180,6 +181,9 @@ hw_tickets_lookup (HwTickets *self, const char *digest, const char **origin)
   return ticket->standing;
 }
 
+/* The loop meets a valid ticket twice: it first marks the ticket as expired, and then removes its
+ * timer. It stops at the first expiry in the future, for which watch_expiry() starts the main loop
+ * timer if that time is near. */
 void
 hw_tickets_expire (HwTickets *self)
 {
@@ -244,7 +248,11 @@ hw_tickets_set_keys (HwTickets *self, const char *key, const char *page_key)
 /* --- Signing ---------------------------------------------------------------------------------- */
 
 /* Creates a signed ticket. @signer is the token of @caller, or headwayd's own token if @caller is a
- * local process without a token. */
+ * local process without a token. An empty @origin makes a page ticket.
+ *
+ * A ticket that headwayd's own token signs for an ordinary user carries the names of that user, so
+ * that it gets only that user's permissions. Any other ticket carries no names, and its signer
+ * limits its permissions. */
 static char *
 sign (HwTickets *self,
       HwTicketSigner signer,
