@@ -118,6 +118,7 @@ parse_item (const Field *field, const char *item, guint64 *set, GError **error)
         return FALSE;
       last = dash == NULL && step_text == NULL ? first : last;
     }
+  /* Sunday is both 0 and 7, so that a range such as fri-sun works. */
   if (field->words == weekdays && last == 0 && first > 0)
     last = 7;
   if (first > last)
@@ -127,6 +128,7 @@ parse_item (const Field *field, const char *item, guint64 *set, GError **error)
   return TRUE;
 }
 
+/* As in Vixie cron, the two fields for days are alternatives unless one of them begins with `*`. */
 static gboolean
 parse_fields (HwCron *self, char **words, GError **error)
 {

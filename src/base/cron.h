@@ -9,8 +9,8 @@ G_BEGIN_DECLS
 
 #define HW_CRON_MAX 512
 
-/* A parsed expression. The first five members are sets with one bit for each allowed value. Two
- * expressions that mean the same have the same bytes. */
+/* A parsed expression. The first five members are sets with one bit for each allowed value. The
+ * struct has no padding, so memcmp() can compare two expressions regardless of their spelling. */
 typedef struct
 {
   guint64 minutes;

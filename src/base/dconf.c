@@ -5,8 +5,8 @@
 
 #include <string.h>
 
-/* An emission hook runs before the default handler of `closed`, which raises SIGTERM if the
- * property is still set. */
+/* An emission hook runs before the default handler of `closed`, which raises SIGTERM if
+ * `exit-on-close` is still set. */
 static gboolean
 on_closed (GSignalInvocationHint *hint, guint n_values, const GValue *values, gpointer user_data)
 {
@@ -43,6 +43,6 @@ hw_dconf_write_log (GLogLevelFlags level, const GLogField *fields, gsize n_field
   copy = g_memdup2 (fields, n_fields * sizeof *fields);
   for (gsize i = 0; i < n_fields; i++)
     if (g_str_equal (copy[i].key, "PRIORITY"))
-      copy[i].value = "5";
+      copy[i].value = "5"; /* LOG_NOTICE, as for G_LOG_LEVEL_MESSAGE */
   return g_log_writer_default (G_LOG_LEVEL_MESSAGE, copy, n_fields, NULL);
 }

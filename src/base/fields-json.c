@@ -531,8 +531,8 @@ hw_fields_append_json (GString *json,
 
 /* --- From a GVariant to JSON ----------------------------------------------------------------- */
 
-/* A value of a type that no field has becomes `null`. headwayd then refuses it with an error that
- * names the option. */
+/* Writes strings, booleans, uint32, uint64 and arrays. Any other value, even a signed integer,
+ * becomes `null`. In a request, headwayd then refuses it with an error that names the option. */
 static void
 append_variant (GString *json, GVariant *value)
 {

@@ -47,7 +47,7 @@ typedef struct
   const char *const *omitted;
 } HwJsonFormat;
 
-/* Appends @values as members of the object that @json has opened. */
+/* Appends @values as members of the JSON object that is still open at the end of @json. */
 void hw_fields_append_members (GString *json,
                                const HwField *fields,
                                gconstpointer values,

@@ -151,6 +151,8 @@ hw_field_check_range (const HwField *self, const char *name, guint64 n, GError *
   return FALSE;
 }
 
+/* The message shows @text as the client has written it: a JSON string in its quotes, and anything
+ * else without. hw_field_quote() is needed to shorten and clean it, but adds quotes of its own. */
 gboolean
 hw_field_refuse_integer (const HwField *self, const char *name, const char *text, GError **error)
 {
@@ -256,6 +258,7 @@ set_list (const HwField *self, const char *name, GVariant *list, gpointer values
                                  strlen (text), error))
         return FALSE;
     }
+  /* Free the previous value of this one member. */
   hw_fields_clear ((const HwField[]){ *self, { NULL } }, values);
   if (self->type == HW_FIELD_STRV)
     MEMBER (const char **, values, self) = g_variant_get_strv (list, NULL);
@@ -295,6 +298,7 @@ set_from_other_type (
   const char *type = g_variant_get_type_string (value);
   g_autofree char *found = NULL;
 
+  /* Are both the field and the value integers? The letters are D-Bus type codes. */
   if (strchr ("iut", *signatures[self->type]) != NULL && strchr ("ynqiuxt", *type) != NULL)
     return convert_integer (self, name, value, values, error);
   found = hw_field_quote (type);
@@ -441,6 +445,7 @@ new_array (const HwField *self, const GArray *items, const HwEventFormat *events
   return g_variant_builder_end (&array);
 }
 
+/* A member that is already a GVariant is copied, because the result has to be floating. */
 GVariant *
 hw_field_get (const HwField *self, gconstpointer values, const HwEventFormat *events)
 {
@@ -495,6 +500,7 @@ hw_field_get (const HwField *self, gconstpointer values, const HwEventFormat *ev
     }
 }
 
+/* Reads the field from a stand-in struct of one member, which is 0, NULL or "" until it is set. */
 GVariant *
 hw_field_get_default (const HwField *self)
 {

@@ -410,6 +410,8 @@ static const HwField jobs_reply[] = {
 
 #define REST HW_ARGUMENT_REST
 
+/* Each row has the D-Bus method with its arguments and results on one line. The next line has the
+ * HTTP method and path, the tables of the request and the reply, and the flags. */
 const HwOperation hw_operations[HW_N_OPERATIONS] = {
   [HW_OPERATION_GET_GROUP] = {
     "GetAll", { NULL }, { HW_ARGUMENT_ALL },
@@ -563,7 +565,8 @@ is_dict (const char *name)
   return g_str_equal (name, HW_ARGUMENT_REST) || g_str_equal (name, HW_ARGUMENT_ALL);
 }
 
-/* @except: (nullable): the arguments whose fields are left out. */
+/* @except: (nullable): the arguments whose fields are left out. Names such as "(rest)" in that list
+ * are not fields, so an entry with such a key is kept. */
 static void
 add_entries (GVariantBuilder *to, GVariant *dict, const char *const *except)
 {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* The operations on consumer groups and scheduled events, and the description of a bus. Each is
  * declared once, in operations.c: its D-Bus method, its HTTP route, and the fields of its request
- * and its reply. Both adapters and the library work from these tables, so none of them has code for
- * a single operation. */
+ * and its reply. Both adapters and the library work from these tables, and need code of their own
+ * only for a few special cases, such as Take. */
 #pragma once
 
 #include "base/limits.h"
@@ -43,10 +43,10 @@ typedef struct
   guint store_state; /* HwStoreState */
   guint n_subscribers;
   const char *leader; /* borrowed */
-  guint64 n_inbox;
+  guint64 n_inbox;    /* rows in the cluster database's inbox that wait to be published */
   guint64 n_inbox_refused;
-  guint64 n_dropped_early;
-  const char *conflict; /* static */
+  guint64 n_dropped_early; /* events that were dropped before `keep-seconds`, for lack of room */
+  const char *conflict;    /* static: a possible clash of names in the cluster, or "" */
 } HwBusInfo;
 
 extern const HwField hw_bus_fields[];
@@ -185,7 +185,7 @@ typedef struct
   guint wait_ms;
   guint lease_ms;
   gboolean until_empty;
-  gboolean is_isolated;
+  gboolean is_isolated; /* no job can kill this worker, so its death makes no job suspect */
 
   const char *reason;
   const char *stack;
@@ -319,8 +319,8 @@ typedef void (*HwReplyFunc) (const HwReply *reply, const GError *error, gpointer
 typedef enum
 {
   HW_OPERATION_COMMITS = 1 << 0,    /* the reply waits for the disk */
-  HW_OPERATION_LONG_POLL = 1 << 1,  /* the reply waits for news, until the caller leaves */
-  HW_OPERATION_SETTLES = 1 << 2,    /* it settles or extends jobs; accepted during a stop */
+  HW_OPERATION_LONG_POLL = 1 << 1,  /* the reply may wait for jobs to arrive or finish */
+  HW_OPERATION_SETTLES = 1 << 2,    /* settles or extends jobs, even during shutdown */
   HW_OPERATION_PROPERTIES = 1 << 3, /* on D-Bus, the reply is the properties of the group */
 } HwOperationFlags;
 
@@ -348,6 +348,7 @@ extern const HwOperation hw_operations[HW_N_OPERATIONS];
 
 /* Returns: HW_N_OPERATIONS if there is none of that name. */
 HwOperationId hw_operation_find (const char *name);
+/* Whether the request names a group. */
 gboolean hw_operation_has_group (const HwOperation *self);
 /* Whether the D-Bus method belongs to the group, rather than to its bus. */
 gboolean hw_operation_is_of_group (const HwOperation *self);
@@ -376,8 +377,8 @@ void hw_request_init (HwRequest *self, HwOperationId operation, const char *grou
 void hw_request_clear (HwRequest *self);
 /* Whether the caller has named the field @key. */
 gboolean hw_request_has (const HwRequest *self, const char *key);
-/* Whether @self cancels or retries whatever matches a selection, rather than jobs or events that it
- * names. */
+/* Whether @self cancels, retries or discards whatever matches a selection, rather than jobs or
+ * events that it names. */
 gboolean hw_request_changes_selection (const HwRequest *self);
 /* Whether the database transaction @transaction had committed when @self arrived, according to its
  * `snapshot`. Returns TRUE if it has no snapshot. */

@@ -65,6 +65,7 @@ hw_tasks_get_deadline_us (const HwTasks *self)
   return timer != NULL ? get_due_us (self, timer) : -1;
 }
 
+/* `changed` is not called during a run, because the main loop asks for the deadline afterwards. */
 static void
 notify (HwTasks *self)
 {

@@ -9,17 +9,18 @@ G_BEGIN_DECLS
 /**
  * HwTasks:
  *
- * Runs tasks at their time, from hw_engine_run(). Callbacks of adapters run as tasks, so they never
- * find the engine in the middle of a change. Embedded in the engine.
+ * Runs tasks at their time. The engine embeds two of these. hw_engine_run() runs the main one.
+ * Callbacks of adapters run there as tasks, so they never find the engine in the middle of a
+ * change. The other one wakes resting buses (engine/activity.c).
  */
 typedef struct
 {
   HwTimers timers[2];              /* on the monotonic clock, and on the wall clock */
-  HwInstant now;                   /* the latest time that a caller has passed in */
+  HwInstant now;                   /* the time that was last passed to the engine */
   void (*changed) (gpointer data); /* called if the next deadline may have become earlier */
-  gpointer data;                   /* borrowed */
+  gpointer data;                   /* borrowed: the argument of `changed` */
   gboolean is_running;
-  gint64 stall_us; /* a task this late shows that the process was stalled; 0: never assume that */
+  gint64 stall_us; /* see hw_task_has_stalled(); 0 switches that test off */
   /* The clock of the cluster's database minus the monotonic clock; 0 while that is unknown. The
    * monotonic clock is the base because, unlike the wall clock, it cannot jump between two
    * measurements. */
@@ -31,14 +32,16 @@ typedef struct
  * of zeros is a task that is not scheduled. */
 typedef struct
 {
-  HwTimer timer;
+  HwTimer timer; /* first, so that a timer from the heap can be cast to its task */
   void (*run) (gpointer owner, HwInstant now);
 } HwTask;
 
+/* Frees the heaps, without running or cancelling the tasks in them. */
 void hw_tasks_clear (HwTasks *self);
-/* Runs a bounded number of the tasks that are due. */
+/* Runs the tasks that are due, but only a bounded number, so that they cannot block the main loop.
+ * The rest stay due for the next call. */
 void hw_tasks_run (HwTasks *self, HwInstant now);
-/* Monotonic microseconds; -1 if no task is scheduled. */
+/* Returns: the monotonic time at which the next task is due; -1 if no task is scheduled. */
 gint64 hw_tasks_get_deadline_us (const HwTasks *self);
 
 /* Schedules a call of @run with @owner at the monotonic time @at_us; 0 means as soon as possible.
@@ -55,8 +58,11 @@ void hw_tasks_add_real (HwTasks *self,
                         gint64 real_us,
                         void (*run) (gpointer owner, HwInstant now),
                         gpointer owner);
-/* Notices a jump of the wall clock, or a suspend. Call this about once a second. */
+/* A jump of the wall clock, or a suspend, moves the deadline of the tasks on that clock. If there
+ * are such tasks, this calls `changed`, so that the main loop asks for the deadline again. Call it
+ * about once a second. */
 void hw_tasks_check_clock (HwTasks *self, HwInstant now);
+/* Does nothing if @task is not scheduled. */
 void hw_tasks_cancel (HwTasks *self, HwTask *task);
 
 /* How far the clock of the cluster's database is ahead of the wall clock in @now. Clocks that
@@ -70,8 +76,8 @@ hw_tasks_get_skew_us (const HwTasks *self, HwInstant now)
 }
 
 /* Corrects `cluster_base_us` after a suspend, during which the monotonic clock stops and that of
- * the database does not. @suspended_us: the total time in suspend. A change of less than half a
- * second is ignored as an error of measurement. */
+ * the database does not. @suspended_us: the total time in suspend since boot. A change of less than
+ * half a second is ignored as an error of measurement. */
 static inline void
 hw_tasks_note_suspend (HwTasks *self, gint64 suspended_us)
 {
@@ -89,7 +95,9 @@ hw_task_is_due_by (const HwTask *task, gint64 at_us)
   return hw_timer_is_set (&task->timer) && task->timer.at_us <= at_us;
 }
 
-/* Whether @task, which is scheduled or running, is late by `stall_us`. */
+/* Whether @task is late by at least `stall_us`. That shows that headwayd itself was held up, so the
+ * answer that a timeout waits for may have arrived and not been read yet. @task: scheduled or
+ * running, on the monotonic clock. */
 static inline gboolean
 hw_task_has_stalled (const HwTasks *tasks, const HwTask *task)
 {

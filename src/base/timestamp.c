@@ -15,6 +15,7 @@
   "(?:(?:^|(?<=.)(?:t| +))(?<time>\\d?\\d:\\d\\d)(?<seconds>:\\d\\d(?:[.,]\\d+)?)?"                \
   " *(?<offset>z|utc|[+-]\\d\\d(?::?\\d\\d)?)?)?$"
 
+/* A time such as 6pm or 6:30 p.m. at the end of the text. It is converted to 24 hours first. */
 #define TWELVE_HOURS_PATTERN "(?<![\\d:])(0?[1-9]|1[0-2])((?::\\d\\d){0,2}) *([ap])\\.?m\\.?$"
 
 /* The last second of the year 9999. A larger number is most likely in milliseconds. */

@@ -8,11 +8,11 @@
 
 #include <string.h>
 
-/* A token or ticket is longer than this. */
+/* Every token and ticket is longer than this, so a name such as `hw_test` is not taken for one. */
 #define SHORT_LENGTH 32
 
 #define BASE64URL     G_CSET_A_2_Z G_CSET_a_2_z G_CSET_DIGITS "-_"
-#define RANDOM_LENGTH 43
+#define RANDOM_LENGTH 43 /* characters of 6 bits each, for at least 256 bits */
 
 #define NAME_CHARACTERS BASE64URL "."
 #define NAME_LENGTH_MAX 64

@@ -9,7 +9,7 @@ G_BEGIN_DECLS
 
 #define HW_TOKEN_PREFIX "hw_"
 
-/* Stands before the digest of a declared token. */
+/* A file of access rules can declare a token by its hash, as in `web = sha256:HASH`. */
 #define HW_TOKEN_DIGEST_PREFIX "sha256:"
 
 /* Returns: (transfer full): HW_TOKEN_PREFIX and 43 random characters of base64url. */

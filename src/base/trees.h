@@ -42,7 +42,7 @@ hw_id_tree_previous (GTree *tree, guint64 id)
   return node != NULL ? g_tree_node_value (node) : NULL;
 }
 
-/* Returns: (nullable): the value of the first node of @tree, (nullable). */
+/* Returns: (nullable): the value of the first node. @tree: (nullable). */
 static inline gpointer
 hw_tree_peek (GTree *tree)
 {

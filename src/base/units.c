@@ -20,7 +20,7 @@
 typedef struct
 {
   guint64 factor;
-  const char *names[6]; /* the first one is used for output */
+  const char *names[6]; /* the first one is used for output; if it is NULL, none is */
 } Suffix;
 
 /* Both tables start with the largest factor and end with 0. */

@@ -24,7 +24,7 @@ HwUnit hw_unit_from_name (const char *name);
  * @value: (out): in @unit; unchanged on failure
  *
  * Returns: FALSE with HW_ERROR_INVALID_OPTION. The message has the range and a valid form, as in
- *   "expected a size from 1M to 1T, such as 512M". The caller prefixes the name and the text.
+ *   "expected a size from 1M to 1T, such as 64M". The caller prefixes the name and the text.
  */
 gboolean hw_unit_parse (
   const char *text, HwUnit unit, guint64 minimum, guint64 maximum, guint64 *value, GError **error);

@@ -13,7 +13,7 @@ G_BEGIN_DECLS
 gboolean hw_zone_check_name (const char *name, GError **error);
 /* Sets the INVALID_OPTION error for the unknown zone @name. Returns: FALSE. */
 gboolean hw_zone_refuse (const char *name, GError **error);
-/* Blocks. Returns: (transfer full) (nullable): NULL if the zone database lacks it. */
+/* Blocks. Returns: (transfer full) (nullable): NULL if the zone database lacks @name. */
 GTimeZone *hw_zone_load (const char *name);
 
 /* Returns: $TZ without its leading colon, or else the path of the machine's zone file. */
