@@ -42,7 +42,7 @@ warn_about_tls (const HwTlsIdentity *tls, const char *consequence)
   return fault != NULL;
 }
 
-/* Returns: (nullable): NULL if the key is in the state directory. */
+/* Returns: (nullable): the file of the ticket key; NULL if that key is in the state directory. */
 static const char *
 get_key_file (const HwSettings *settings)
 {
@@ -51,7 +51,8 @@ get_key_file (const HwSettings *settings)
   return *path != '\0' ? path : NULL;
 }
 
-/* @name: of the option or setting. @path: (nullable). */
+/* Checks that a secret can be read from @path, unless @path is NULL. @name: the option or setting
+ * that names the file, for the error message. */
 static gboolean
 check_secret (const char *name, const char *path, GError **error)
 {
@@ -78,6 +79,8 @@ hw_credentials_check (const HwDaemonOptions *options, const HwSettings *settings
           check_secret ("ticket-key-file", get_key_file (settings), error));
 }
 
+/* A faulty certificate, such as an expired one, does not replace a valid one. That case logs a
+ * warning and returns TRUE. */
 static gboolean
 read_tls (HwCredentials *self, const HwSettings *settings, GError **error)
 {
@@ -124,6 +127,8 @@ read_token (HwCredentials *self, GError **error)
   return token != NULL;
 }
 
+/* If the generated file is missing, the daemon calls hw_credentials_renew_token() at its next tick,
+ * so there is nothing to do here. */
 static void
 reload_token (gpointer self)
 {

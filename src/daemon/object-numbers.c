@@ -9,8 +9,9 @@
  * used. That half is far more than clients can use between two ticks. */
 #define RESERVED 1000000
 
-/* Without a saved number, counting starts at random in this range. It avoids the low numbers, which
- * releases before 0.7 use because they count from 1. */
+/* Without a saved number, counting starts at random in this range, so that it is unlikely to repeat
+ * the numbers of the last run. The range avoids the low numbers, because releases before 0.7 count
+ * from 1. */
 #define START_MIN        1000000
 #define RANDOM_START_MAX 9000000
 /* A higher saved number is ignored. Numbers have 32 bits and determine the order of handlers, so a
@@ -36,15 +37,16 @@ load (const HwObjectNumbers *self)
   return (guint) number;
 }
 
-/* Writing does not wait for a disk, because the runtime directory is in memory. The file need not
- * survive a crash of the machine, because no client does either. */
+/* The file is not synced to disk, because no D-Bus connection survives a crash of the machine.
+ * Returns: whether the file was written. */
 static gboolean
 save (const HwObjectNumbers *self, guint number)
 {
   g_autofree char *text = g_strdup_printf ("%u", number);
   g_autoptr (GError) error = NULL;
 
-  /* GLib 2.74 does not truncate a file that it writes in place. */
+  /* GLib 2.74 does not truncate a file that it writes in place, so a shorter number would keep the
+   * last digit of the old one. */
   g_unlink (self->path);
   if (g_file_set_contents_full (self->path, text, -1, G_FILE_SET_CONTENTS_NONE, 0600, &error))
     return TRUE;

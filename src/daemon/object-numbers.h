@@ -8,10 +8,13 @@ G_BEGIN_DECLS
 /**
  * HwObjectNumbers:
  *
- * Makes the numbers of subscriptions and handlers continue across a restart, so that an object path
- * that a client has kept never refers to a new object (decision 230). A file in the runtime
- * directory holds an upper bound for the numbers that were used. The daemon owns this object while
- * it has the lock of its state directory.
+ * The D-Bus object path of a subscription or handler ends in its number. This object makes the
+ * numbers continue across a restart, so that a path that a client has kept never refers to a new
+ * object (decision 230). It reserves numbers ahead of their use by writing an upper bound to a file
+ * in the runtime directory. After a crash, the next headwayd continues above that bound.
+ *
+ * The daemon owns this object. It must free it before it unlocks the state directory, because the
+ * next headwayd reads the file as soon as it has that lock.
  */
 typedef struct _HwObjectNumbers HwObjectNumbers;
 

@@ -21,8 +21,8 @@ check_address (const char *address, gboolean has_auth, GError **error)
 
   if (!hw_http_listener_check_address (address, error))
     return FALSE;
-  /* An address is valid without its scheme only if it is a loopback address, so this tests for
-   * one. */
+  /* Only a loopback address may be served without tokens. The listener accepts no other address
+   * without a scheme, so checking the part after "://" tells whether @address is loopback. */
   if (has_auth || scheme_end == NULL ||
       hw_http_listener_check_address (scheme_end + strlen ("://"), NULL))
     return TRUE;
@@ -32,6 +32,7 @@ check_address (const char *address, gboolean has_auth, GError **error)
   return FALSE;
 }
 
+/* Turns the errno @code into an error about @option=@path. Returns: TRUE if @code is 0. */
 static gboolean
 check_code (const char *option, const char *path, int code, GError **error)
 {
@@ -42,8 +43,9 @@ check_code (const char *option, const char *path, int code, GError **error)
   return FALSE;
 }
 
-/* Returns 0 if @path is of @type, and otherwise an errno. Missing permissions are not reported,
- * because the check may run as another user than headwayd itself. */
+/* Returns an errno if @path cannot serve as a file of @type (S_IFDIR or S_IFSOCK), and otherwise 0.
+ * EACCES does not count, because the user who runs --check-config may have fewer permissions than
+ * the service. */
 static int
 find_problem (const char *path, mode_t type, gboolean may_be_missing)
 {

@@ -14,8 +14,9 @@ gboolean hw_preflight_check (const HwDaemonOptions *options,
                              const HwSettings *settings,
                              GError **error);
 
-/* Checks that this user may read the password file of the cluster. This is a separate check because
- * headwayd starts even if it fails. */
+/* Fails if the effective user is denied access to `cluster-password-file`. Only --check-config
+ * calls this, when root checks as the user of the service. A start does not, because headwayd can
+ * run without the password and then only fails to connect to the cluster. */
 gboolean hw_preflight_check_password (const HwSettings *settings, GError **error);
 
 G_END_DECLS

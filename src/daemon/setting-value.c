@@ -45,7 +45,7 @@ get_limits (GSettingsSchemaKey *key)
   return limits;
 }
 
-/* --- Single values, which are floating -------------------------------------------------------- */
+/* --- Single values, returned as floating references ------------------------------------------- */
 
 static GVariant *
 parse_boolean (const char *text, GError **error)
@@ -146,6 +146,8 @@ parse_list (const char *text, const char *separators, GError **error)
 
 /* --- Any value ------------------------------------------------------------------------------ */
 
+/* Parses @text if it is not in GVariant syntax. A value that is out of range also comes here, to
+ * get its error message. @had_comment: whether a comment was cut off @text. */
 static GVariant *
 parse_informal (GSettingsSchemaKey *key, char *text, gboolean had_comment, GError **error)
 {

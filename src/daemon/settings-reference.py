@@ -17,7 +17,8 @@ END = "End of the generated reference."
 SIZES = (("T", 1 << 40), ("G", 1 << 30), ("M", 1 << 20), ("K", 1 << 10))
 SECONDS = (("d", 86400), ("h", 3600), ("m", 60), ("s", 1))
 MILLISECONDS = (*((unit, seconds * 1000) for unit, seconds in SECONDS), ("ms", 1))
-# The largest integer that JSON numbers hold exactly is no limit that a reader needs to know.
+# These maxima are shown as "or more", because they are only the limits of a type: the largest
+# integer that JSON numbers hold exactly, and the largest uint32.
 UNLIMITED = (None, str(2**53 - 1), str(2**32 - 1))
 
 
@@ -30,7 +31,10 @@ class Setting:
 
 
 def with_unit(name: str, number: str) -> str:
-    """The unit of a setting is part of its name, as in hw_unit_from_name()."""
+    """Format a number in the largest unit that divides it, such as 64M.
+
+    The name of the setting tells which units apply, as in hw_unit_from_name().
+    """
     units: tuple[tuple[str, int], ...] = ()
     if "-bytes" in name:
         units = SIZES
@@ -64,6 +68,7 @@ def read_setting(key: ElementTree.Element) -> Setting:
 
 
 def read_sections(schema: Path) -> dict[str, list[Setting]]:
+    # Each XML comment between the keys of the schema is the title of a section.
     parser = ElementTree.XMLParser(target=ElementTree.TreeBuilder(insert_comments=True))
     sections: dict[str, list[Setting]] = {}
     title = ""

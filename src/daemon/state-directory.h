@@ -7,7 +7,8 @@
 G_BEGIN_DECLS
 
 /* Machines may share a home directory, so a session instance keeps its state in a subdirectory of
- * @parent that is named after the machine id. If @parent itself already has state, it stays in use.
+ * @parent that is named after the machine id. @parent itself is chosen if it already has the lock
+ * file of a store, or if there is no machine id.
  *
  * Returns: (transfer full) (nullable): NULL with G_FILE_ERROR if the choice cannot be made, because
  * a wrong guess would start headwayd without its buses. */

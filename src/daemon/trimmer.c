@@ -19,7 +19,8 @@
  * once, and pays a page fault for each. */
 #define PAUSE_TICKS 5
 
-/* Beyond its limit, headwayd trims whenever it has grown by so much. */
+/* Above the memory limit, hw_trimmer_enforce() trims only after this much growth. Otherwise it
+ * would trim at every call for as long as trimming does not get headwayd below the limit. */
 #define GROWTH_MAX ((guint64) 16 * 1024 * 1024)
 
 gboolean
@@ -55,7 +56,7 @@ hw_trimmer_get_resident_bytes (guint64 *anonymous)
   g_autofree char *text = NULL;
   char *next = g_file_get_contents ("/proc/self/statm", &text, NULL, NULL) ? text : NULL;
 
-  /* The size, the resident pages, and those of them that files back. */
+  /* statm begins with three counts of pages: virtual, resident, and resident but not anonymous. */
   for (guint i = 0; next != NULL && i < G_N_ELEMENTS (pages); i++)
     pages[i] = g_ascii_strtoull (next, &next, 10);
   if (anonymous != NULL)

@@ -20,15 +20,17 @@ typedef struct
   guint64 lowest;  /* the least anonymous memory since hw_trimmer_enforce() last trimmed */
 } HwTrimmer;
 
-/* Trims the heap if that is due. Does nothing without glibc. @used: the bytes in use, roughly. */
+/* Trims the heap if that is due. Call this once a second. Does nothing without glibc. @used: the
+ * bytes in use, roughly. */
 void hw_trimmer_tick (HwTrimmer *self, guint64 used);
 
 /* Updates the estimate for hw_trimmer_tick(). @faulted: the bytes of all page faults so far, which
  * reveal memory that was allocated and freed between two ticks. Returns: whether to trim now. */
 gboolean hw_trimmer_advance (HwTrimmer *self, guint64 used, guint64 faulted);
 
-/* Trims at once if headwayd has grown beyond @max_bytes. Events of slightly different sizes cannot
- * reuse each other's freed blocks, so the heap can grow twice as fast as its contents. */
+/* Trims at once if the anonymous memory of headwayd exceeds @max_bytes, and is at least 16 MiB
+ * above `lowest`. Events of slightly different sizes cannot reuse each other's freed blocks, so the
+ * heap can grow twice as fast as its contents. */
 void hw_trimmer_enforce (HwTrimmer *self, guint64 max_bytes);
 /* Returns: whether hw_trimmer_enforce() should trim. Also updates `lowest`. @anonymous: the bytes
  * that headwayd has in RAM, without those that belong to files. */
