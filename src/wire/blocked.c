@@ -18,8 +18,8 @@ count (gpointer data, HwLedger *sums)
 
 /* Ends one blocked stream of @account, and returns the bytes that this frees. It prefers a stream
  * that has most of its bytes in frames that are not begun, because the reader can then still get
- * the rest of a partly written frame. Only if there is none does it end the oldest stream in the
- * middle of a frame. */
+ * the rest of a partly written frame. Only if there is none does it end the stream that has been
+ * blocked longest, in the middle of a frame. */
 static guint64
 end (gpointer data, guint32 account, gint64 until_us)
 {

@@ -51,8 +51,8 @@ append_lines (GString *body, const GString *text)
   g_string_append_len (body, line, end - line);
 }
 
-/* Appends a JSON string as its decoded text, and any other value as JSON. That JSON is already on
- * one line, but may have white space around it from its publisher, which is removed. */
+/* Appends a JSON string as its decoded text, and any other value as JSON. An event stores its JSON
+ * without line breaks, so only the decoded text may need several `data:` lines. */
 static void
 append_data (GString *body, const HwEvent *event)
 {
@@ -113,6 +113,7 @@ hw_data_frame_new_notice (HwFrame *ordinary, const HwEvent *event)
   HwFrame *frame;
 
   g_string_printf (body, "event: " NOTICE_PREFIX "%s\n", hw_event_get_type (event));
+  /* The readers of a large notice, such as a snapshot, share its bytes to save memory. */
   if (event->id == 0 && hw_event_is_large (event))
     return hw_frame_new_sharing (ordinary, body->str, body->len, 0);
   for (guint i = 0; i < n; i++)

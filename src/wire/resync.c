@@ -14,8 +14,8 @@ hw_resync_format_gap (const HwReplayGap *gap, HwPrincipal *system, HwInstant now
     [HW_REPLAY_GAP_EMPTY_LOG] = "seeded_replay_not_in_ring",
     [HW_REPLAY_GAP_BUDGET] = "replay_budget_exceeded",
   };
-  /* The events beyond the replay budget are still stored, so a client that subscribes again can get
-   * them. */
+  /* A replay that reaches replay-budget-bytes leaves out its remaining events. They are still
+   * stored, so a client that subscribes again can get them. */
   guint64 available_id = gap->cause == HW_REPLAY_GAP_BUDGET ? gap->first_id : gap->last_id + 1;
   g_autofree char *data =
     g_strdup_printf ("{\"reason\":\"%s\",%s\"lastDeliveredId\":%" G_GUINT64_FORMAT

@@ -6,8 +6,9 @@
 
 G_BEGIN_DECLS
 
-/* The HwGapFormat of `/session/` and of subscriptions with `max-queued`. Their clients expect
- * `state_resync_required` where a replay has a gap (decision 53). */
+/* The HwGapFormat of the HTTP routes under `/session/`, which serve the SDK of Qwen Code. That
+ * client expects `state_resync_required` where a replay has a gap (decision 53), so the members and
+ * reasons of this notice must not change. Subscriptions with `max-queued` get the same notice. */
 HwEvent *hw_resync_format_gap (const HwReplayGap *gap, HwPrincipal *system, HwInstant now);
 
 G_END_DECLS

@@ -3,8 +3,9 @@
 
 #include "wire/text-body.h"
 
-/* The deepest nesting that the validator can follow. A body that is JSON but nested too deeply for
- * an event gets an error, instead of silently becoming a string. */
+/* The deepest nesting that the validator can follow, which is more than the HW_JSON_DEPTH_MAX of an
+ * event. A text between the two limits counts as JSON here, so that the engine refuses it and
+ * it does not silently become a string. A text that is nested even deeper is not recognized. */
 #define DEPTH_RECOGNIZED 1024
 
 gboolean

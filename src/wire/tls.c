@@ -257,7 +257,9 @@ hw_tls_free (HwTls *self)
   g_free (self);
 }
 
-/* Converts a result of GnuTLS to that of a system call. A renegotiation counts as a failure. */
+/* Converts a result of GnuTLS to that of a system call. Every error that does not become EAGAIN
+ * ends the session, even one that GnuTLS does not consider fatal, such as a client's request to
+ * renegotiate. */
 static gssize
 to_errno (HwTls *self, gssize result)
 {
@@ -307,6 +309,9 @@ gather (char *record, const struct iovec *pieces, gsize n_pieces, gsize offset)
   return length;
 }
 
+/* The pieces are copied together, so that many small frames share one TLS record. If the socket is
+ * full, GnuTLS keeps the encrypted record. The next gnutls_record_send() then sends only that
+ * record and returns its length, even if the caller has more bytes by now. */
 gssize
 hw_tls_send (HwTls *self, const struct iovec *pieces, gsize n_pieces)
 {

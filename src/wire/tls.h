@@ -8,18 +8,21 @@ G_BEGIN_DECLS
 
 /* The server side of TLS on a non-blocking socket, with GnuTLS instead of GIO (decision 191). */
 
-/* A certificate chain with its key. Sessions keep the identity that they started with. */
+/* A certificate chain with its key. Each TLS session holds a reference to its identity, so a reload
+ * of the certificate affects only new connections. */
 typedef struct _HwTlsIdentity HwTlsIdentity;
 
-/* Reads two PEM files, which may be the same, and so may block. Returns: (transfer full)
- * (nullable): NULL with an error that names the setting and the file. */
+/* Reads two PEM files with blocking I/O. Both paths may name the same file.
+ * Returns: (transfer full) (nullable): NULL with an error that names the file and its setting,
+ * tls-certificate or tls-key. */
 HwTlsIdentity *hw_tls_identity_load (const char *certificate_path,
                                      const char *key_path,
                                      GError **error);
 HwTlsIdentity *hw_tls_identity_ref (HwTlsIdentity *self);
 void hw_tls_identity_unref (HwTlsIdentity *self);
 
-/* Returns: (transfer full): the names and the end date of the certificate, for the journal. */
+/* Returns: (transfer full): the subject, host name and period of validity of the certificate, for
+ * the journal. */
 char *hw_tls_identity_describe (const HwTlsIdentity *self);
 /* Returns: seconds since 1970. */
 gint64 hw_tls_identity_get_expiry (const HwTlsIdentity *self);
@@ -41,7 +44,8 @@ void hw_tls_free (HwTls *self);
 #define HW_TLS_RECORD_BYTES 16384
 
 /* Like recv(), but performs the handshake first. If @size is at least HW_TLS_RECORD_BYTES, no data
- * is left in the session, where poll() would not see it. */
+ * is left in the session, where poll() would not see it. During the handshake, EAGAIN does not tell
+ * whether the socket has to become readable or writable. */
 gssize hw_tls_recv (HwTls *self, void *bytes, gsize size);
 /* Like writev(). The next call has to start with the bytes that this one did not report as written,
  * because some of them may be encrypted already. */
