@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
-// Sends one batch of a publisher until its outcome is known, or the retry time is over.
+// Sends one batch of a publisher, and repeats or splits it after a failure. A request is "in doubt"
+// if it has failed but may have been carried out, as when the connection breaks before the answer.
 import { randomUUID } from 'node:crypto';
 
 import { hasCode, HeadwayError } from './errors.js';
@@ -18,13 +19,15 @@ export interface Destination {
   transport: Transport;
   bus: string;
   path: string;
+  /** How long each part of a batch is repeated, counted from its first failure. */
   retryMs: number;
   warn: Warn;
 }
 
 /**
  * Whether a single event may have caused the refusal, so that halving the batch helps. Any other
- * refusal, such as that of the token, would be the same for each half.
+ * refusal, such as that of the token or of the header Host, would be the same for each half. The
+ * status 501 counts, because a cluster bus answers it to an event with `ttlMs`.
  */
 function mayConcernOneEvent(error: HeadwayError): boolean {
   const isRefusal = [400, 403, 413, 429, 501].includes(error.status ?? 0);
@@ -49,8 +52,8 @@ async function post({ transport, path }: Destination, batch: Entry[], key: strin
  * caused, the batch is halved repeatedly, so that only the events at fault fail.
  *
  * The idempotency key changes only after headwayd has accepted a request. If an attempt was in
- * doubt and its repetition is refused, the halves therefore have the same key, and cannot be
- * published in addition to the whole.
+ * doubt and its repetition is refused, the halves therefore have the same key. If the whole was
+ * published after all, headwayd refuses them with `key_reused`, so no event is published twice.
  */
 export class Batch {
   readonly #to: Destination;
@@ -69,7 +72,10 @@ export class Batch {
     this.#parts = [entries];
   }
 
-  /** Passes each event to `settle` once, in order. */
+  /**
+   * Passes each event to `settle` once, in order, even one that was left out because its pipe has
+   * failed. An error that no single event can have caused fails all remaining parts too.
+   */
   async send(settle: (entries: Entry[], error?: HeadwayError) => void): Promise<void> {
     for (let part; (part = this.#parts.pop()) !== undefined;) {
       const outcome = await this.#sendPart(part).catch((error: HeadwayError) => error);
@@ -90,6 +96,10 @@ export class Batch {
   /**
    * Sends `part` until it is published, and throws if all its events have failed. Returns `split`
    * if headwayd might accept some of them in a smaller request.
+   *
+   * A rate limit is waited out however long it lasts, and restarts the time `retryMs`. That ends
+   * once an attempt is in doubt: the part is then repeated unchanged, so that headwayd can
+   * recognize it as a duplicate, and for at most `retryMs`.
    */
   async #sendPart(part: Entry[]): Promise<'done' | 'split'> {
     const { bus, retryMs, warn } = this.#to;
@@ -120,6 +130,8 @@ export class Batch {
           deadline ??= performance.now() + retryMs;
           const leftMs = deadline - performance.now();
           if (leftMs > 0) {
+            // Warn once, when the first pause has not helped. An event that `onWarning` or
+            // `onError` has sent causes no warning, because that could publish yet another event.
             if (pauses === 1 && hasCode(error, 'bus_full') && !part[0]?.report)
               warn(`${error.message}; the publisher of bus "${bus}" is waiting for room`, error);
             await sleep(Math.min(backoff.nextMs(error), leftMs));
@@ -135,7 +147,8 @@ export class Batch {
 
   /**
    * Whether to send the same request again. The batch does not wait for a quota, such as that of
-   * retained values, because that would hold up events that do not need the quota.
+   * retained values, because that would hold up events that do not need the quota. A part in doubt
+   * is the exception, because only its repetition can show whether it was published.
    */
   #isWorthRepeating(error: HeadwayError, isInDoubt: boolean): boolean {
     if (hasCode(error, 'bus_full') || (error.status === 429 && isInDoubt))

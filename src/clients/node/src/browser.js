@@ -119,6 +119,7 @@ export class Endpoint {
     const { error, code, ...details } = body;
     const hasMessage = typeof error === 'string';
     const isOwn = hasMessage && typeof (code ?? details.sessionId) === 'string';
+    // headwayd's own answer to a HEAD request has no body, and is recognized by its type.
     const answersHead = text === '' && head.headers['content-type']?.includes('json');
     // Some proxies answer 404 while the container of headwayd is being replaced. If headwayd has
     // answered here before, such a 404 therefore counts as a temporary outage.
@@ -223,7 +224,10 @@ export function sleep(ms, signal) {
   });
 }
 
-/** @param {HeadwayError} [error] */
+/**
+ * Returns the pause that the server has asked for with `error`, or 0.
+ * @param {HeadwayError} [error]
+ */
 export function askedMs(error) {
   return Number(error?.details.retryAfterMs) || 0;
 }
@@ -293,6 +297,10 @@ class FrameParser {
 
 /**
  * Yields the frames of one connection, a batch for each piece that arrives.
+ *
+ * The connection counts as broken after a silence of SILENT_HEARTBEATS heartbeats. Their interval
+ * is a setting of headwayd, so it is estimated from those that have arrived. The time that the
+ * application spends on the frames does not count as silence.
  * @param {Connection} connection
  * @param {FrameParser} parser
  */
@@ -648,6 +656,8 @@ export class Subscription {
       // A position that the bus has never had cannot be kept.
       if (data.reason === 'unknown_position') this.#advance(position);
     } else if (type === 'position' && data.valuesComplete) {
+      // A topic that headwayd has not repeated lost its value during the gap. The application gets
+      // an event with the data null for it, as for any removed value.
       for (const topic of this.#reset?.unconfirmed ?? [])
         yield this.#deliver({ id: 0, type: 'message', topic, data: null, retain: true });
       this.#reset = undefined;
@@ -669,6 +679,8 @@ export class Subscription {
   }
 
   /**
+   * Records `event`, and returns whether the application has had it already. That happens when a
+   * fair stream resumes, and when headwayd repeats the values after a gap.
    * @param {Data} event
    * @param {string} [position]
    */

@@ -380,6 +380,7 @@ export class Client {
   ): Promise<string> {
     const { signal, ...options } = checkOptions(ticketOptions, arguments);
     const body = this.#transport.codec.encode('the options', { ...options, bus, origin });
+    // This POST counts as a read, because headwayd signs a ticket without storing it.
     return (await this.#call({ method: 'POST', path: '/tickets', body, signal }, 'read')).ticket;
   }
 

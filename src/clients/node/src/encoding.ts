@@ -5,8 +5,10 @@ import { checkList } from './browser.js';
 import { HeadwayError } from './errors.js';
 import type { Event, Query } from './types.js';
 
+/** The options that turn an event into a scheduled one. */
 export const TIMING = ['delayMs', 'at', 'everyMs', 'cron'] as const;
 
+/** The names `.` and `..` are refused too, because in a URL they would change the path. */
 function checkName(kind: string, name: string, length: number): string {
   if (typeof name === 'string' && name.length <= length && /^(?!\.\.?$)[\w.~-]+$/.test(name))
     return name;
@@ -24,6 +26,10 @@ export function groupPath(bus: string, group: string): string {
   return `${busPath(bus)}/groups/${checkName('group', group, 64)}`;
 }
 
+/**
+ * Returns `event` ready to be encoded, or throws if it has no data. An object in place of the topic
+ * gets its own message, because it suggests the call publish(bus, data).
+ */
 export function checkData<E extends { topic: unknown; data: unknown; priority?: unknown }>(
   event: E,
 ): E {
@@ -52,7 +58,10 @@ export function joinList(name: string, list: readonly string[] | undefined): str
   return list?.join(',');
 }
 
-/** Whether String() gives a meaningful text for `value`, as it does for a URL or a database id. */
+/**
+ * Whether String() gives a meaningful text for `value`, as it does for a URL or a database id. A
+ * RegExp does not count, because headwayd would take its text for an ordinary topic pattern.
+ */
 function hasText(value: unknown): boolean {
   if (typeof value === 'object')
     return (
@@ -73,6 +82,7 @@ export function withQuery(path: string, query: Query = {}): string {
           `${name} must be a string or a number, not ${value === null ? null : typeof value}`,
         );
       const text = String(typeof value === 'boolean' ? Number(value) : value);
+      // encodeURIComponent() would throw a URIError that does not name the option.
       if (/\p{Surrogate}/u.test(text))
         throw new HeadwayError('invalid_option', `${name} contains half of a surrogate pair`);
       path += `${path.includes('?') ? '&' : '?'}${encodeURIComponent(name)}=${encodeURIComponent(text)}`;
@@ -96,6 +106,10 @@ export function toEpochMs<T>(name: string, time: Date | T): number | T {
   return time instanceof Date ? time.getTime() : time;
 }
 
+/**
+ * Formats `since` or `until` for a query. A Date or a number becomes `@SECONDS`, counted from 1970.
+ * A string, such as `10m`, is left for headwayd to parse.
+ */
 export function formatTime(
   name: string,
   time: Date | string | number | undefined,

@@ -114,6 +114,7 @@ const GUESSES = new Map(
     tz: 'timeZone',
   }),
 );
+/** Boolean options. A string such as "false" is refused for them, because it would be truthy. */
 const FLAGS = ['untilEmpty', 'values', 'fair', 'queue', 'bigInt'];
 
 /** @internal */

@@ -125,7 +125,8 @@ export function tellsOfAbort(thrown: unknown, signal: AbortSignal): boolean {
 
 /**
  * Whether `thrown` suggests that a stop signal has ended a child process of the handler. The same
- * signal may be on its way to the worker too.
+ * signal may be on its way to the worker too. A shell reports such a signal as the exit status 128
+ * plus its number, and ffmpeg and ssh catch it and exit with 255.
  */
 export function tellsOfStopSignal(thrown: unknown): boolean {
   try {

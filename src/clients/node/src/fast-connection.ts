@@ -151,6 +151,7 @@ export class FastConnection implements Poll {
 
   hangUp(): void {}
 
+  /** Closes the connection after `ms`. The worker calls this only when it stops. */
   expectData(ms: number): void {
     this.#timer ??= setTimeout(() => setImmediate(() => this.close()), ms);
   }

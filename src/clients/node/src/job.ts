@@ -118,7 +118,8 @@ export class Attempt {
     }
     if (error instanceof Postpone) return { reason, release: true, delayMs: error.delayMs };
     // A job that fails during a stop keeps its attempt, because the signal that stops the worker
-    // may have ended a child process of the handler too.
+    // may have ended a child process of the handler too. The failure can be noticed before that
+    // signal, so the signal is first given time to arrive.
     if (!isDeliberate(error)) {
       await (tellsOfStopSignal(error) ? sleep(SIGNAL_GRACE_MS, stopRequest) : pollEvents());
       // With the option `signal`, this holds only for failures that the stop has caused. A handler

@@ -21,6 +21,7 @@ export class Losses {
   #count = 0;
   #error?: HeadwayError;
   #remark = '';
+  /** Whether a call of warn() is scheduled. Until then, further failures are only counted. */
   #isQuiet = false;
 
   constructor(to: Destination, onError: PublisherOptions['onError']) {

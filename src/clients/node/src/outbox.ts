@@ -3,7 +3,10 @@
 // puts it back if it fails. headwayd ignores an outcome that it gets twice.
 import { joinMembers } from './encoding.js';
 
-/** A request may have 512 KiB and 4096 receipts. */
+/**
+ * headwayd accepts 512 KiB and 4096 receipts in a request. The limit on bytes leaves a margin,
+ * because a batch can exceed it by one result, and the JSON syntax is not counted.
+ */
 const BATCH_BYTES_MAX = 256 * 1024;
 const BATCH_RECEIPTS_MAX = 1024;
 

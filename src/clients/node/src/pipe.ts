@@ -50,13 +50,14 @@ export interface PipeSetup {
 export class Pipe implements Owner {
   readonly topic: string;
   hasFailed = false;
-  /** The strings that wait for the end of the joining time. */
+  /** The strings that have been joined since the last event, and are sent when `#timer` fires. */
   held?: { text: string; bytes: number };
   readonly #items: Items;
   #setup!: PipeSetup;
   #source: 'idle' | 'reading' | 'ended' = 'idle';
   #unsettled = 0;
   #room?: Promise<void>;
+  /** Runs for `joinMs` after a string was sent. Without it, the next string is sent at once. */
   #timer?: NodeJS.Timeout;
   #onSettled = () => {};
   #reject: (error: unknown) => void = () => {};

@@ -51,10 +51,12 @@ function checkEventOptions(options: EventOptions): EventOptions {
 export class BatchingPublisher implements Publisher {
   readonly #to: Destination;
   readonly #losses: Losses;
+  /** The failed events that `onError` or `onWarning` has sent. Its warnings bypass `onWarning`. */
   readonly #lostReports: Losses;
   readonly #buffer = new SendBuffer();
   readonly #pipes = new Set<Pipe>();
   readonly #flushes = new Set<Flush>();
+  /** Keeps the error of an event that no flush is waiting for, so that the next one throws it. */
   #nextFlush: Flush = { serial: Infinity };
   #serial = 0;
   /** The events up to this serial number are sent without waiting for BATCH_INTERVAL_MS. */
@@ -136,6 +138,7 @@ export class BatchingPublisher implements Publisher {
    */
   #createEncoder(topic: string, options: EventOptions): (data: unknown) => string {
     const { data: empty, ...members } = checkData({ ...options, topic, data: '' });
+    // `data` is the last member, so this is the JSON of the event up to the value of `data`.
     const head = this.#encode(topic, empty, members).slice(0, -'""}'.length);
     return (data) =>
       typeof data === 'string'

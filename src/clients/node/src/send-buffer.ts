@@ -24,6 +24,7 @@ export interface Entry {
   owner?: Owner;
 }
 
+/** Counts events and bytes against the buffer's limits. One event of any size always fits. */
 class Load {
   #events = 0;
   #bytes = 0;
@@ -97,6 +98,7 @@ export class SendBuffer {
   }
 }
 
+/** Whether the event is still to be sent. The events of a pipe that has failed are not. */
 export function isWanted({ owner }: Entry): boolean {
   return !owner?.hasFailed;
 }

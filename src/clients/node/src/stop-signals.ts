@@ -21,6 +21,7 @@ const watchers = new Set<() => void>();
 /** Set by the first signal, and resolved when another one counts as a second request. */
 let repeatWindow: Promise<void> | undefined;
 let isForceable = false;
+/** Whether the program had a listener of its own for the first signal. */
 let isHostListening = false;
 
 function onSignal(name: NodeJS.Signals): void {

@@ -157,6 +157,7 @@ export class Exchange implements Poll, Connection {
         inDoubt: true,
         cause,
       });
+    // The pattern matches the codes of the system and the resolver, but not those of TLS errors.
     const mayPass =
       /^E(AI_)?[A-Z]+$/.test(cause.code ?? '') && !LASTING_ERRORS.includes(cause.code ?? '');
     return new HeadwayError(

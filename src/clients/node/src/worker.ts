@@ -448,6 +448,7 @@ export class Worker {
     clearTimeout(attempt.overdueTimer);
     // Check for a blocked event loop now, because this job is gone before the next heartbeat.
     if (performance.now() - this.#aliveAt > this.#leaseMs) this.#warnIfBlocked();
+    // The job of an abandoned handler has been released, so only a success is still reported.
     if (!this.#abandoned.delete(attempt)) this.#running.delete(job.receipt);
     else if (outcome.nack !== undefined) return;
     else if (this.#end.signal.aborted) return this.#acknowledgeAlone(attempt, outcome);
