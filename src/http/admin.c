@@ -34,6 +34,8 @@ dup_name (HwHttpRequest *request)
                                                      : hw_http_request_dup_segment (request, 1);
 }
 
+/* Answers a request that has created, renewed or revoked a token. @token is NULL after a
+ * revocation, and only `POST /tokens`, which creates one, has a path of one segment. */
 static void
 token_done (const char *token, const GError *error, gpointer user_data)
 {
@@ -182,6 +184,7 @@ serve_link (HwHttpRequest *request, GError **error)
   return link != NULL;
 }
 
+/* The query parameters of `GET /access`, in the order in which hw_explain() takes them. */
 static const char *const question[] = { "who", "verb", "bus", "topic", NULL };
 
 static gboolean
@@ -231,6 +234,7 @@ static gboolean
 check_administrator (HwHttpRequest *request, GError **error)
 {
   const HwStanding *standing = request->caller.standing;
+  /* With --http-auth=none a caller has the standing of that token too, but no principal. */
   gboolean has_own_token =
     standing == hw_tokens_lookup (get_tokens (request), "") && request->caller.principal != NULL;
 
@@ -265,9 +269,11 @@ hw_http_admin_handle (HwHttpRequest *request)
   gboolean is_question = route != NULL && route->serve == serve_access;
   g_autoptr (GError) error = NULL;
 
+  /* If only the method is wrong, the request has already been answered with 405. */
   if (route == NULL)
     return !hw_http_request_is_open (request);
   hw_http_request_add_header (request, "Cache-Control", "no-store");
+  /* `GET /access` is open to other callers too, and hw_explain() checks what they may ask. */
   if (!is_question && !check_administrator (request, &error))
     hw_http_request_answer_error (request, error);
   else if (hw_http_request_check_parameters (request, is_question ? question : none))

@@ -24,7 +24,7 @@ typedef struct
   guint64 failed_line;
   GError *failure; /* owned, nullable */
   gboolean is_cut;
-  gboolean is_volatile; /* see HwBatch */
+  gboolean is_volatile; /* a line was scheduled on a bus in memory */
 } Lines;
 
 static void

@@ -33,7 +33,8 @@
 /* Room for the header of the answer. */
 #define HEADER_SLACK 4096
 
-/* A page that is being filled. Its request owns it. */
+/* One answer of `GET /bus/{bus}/log`, while a subscription fills it over several turns of the main
+ * loop. Its request owns it. */
 typedef struct
 {
   HwSink sink;
@@ -48,12 +49,12 @@ typedef struct
   HwClaim growth;               /* reserves room for the page to grow beyond a small answer */
   /* The size of the next event, while it cannot be added without `growth`; else 0. */
   gsize blocking_size;
-  gint64 room_until_us; /* when the wait for `growth` ends; 0: it has not begun */
-  gint64 wait_until_us;
+  gint64 room_until_us;  /* when the wait for `growth` ends; 0: it has not begun */
+  gint64 wait_until_us;  /* until when an empty page waits for a new event */
   gboolean is_caught_up; /* the stored events have all been read */
   gboolean is_full;      /* another event matches, but does not fit */
-  gboolean is_closed;
-  gboolean is_revoked;
+  gboolean is_closed;    /* the subscription has ended with the notice `closed` */
+  gboolean is_revoked;   /* it has ended because the caller may no longer read the bus */
 } Page;
 
 static void
@@ -263,6 +264,7 @@ take_turn (gpointer data)
     hw_polled_set_due (&self->polled, g_get_monotonic_time () + STORE_CHECK_US);
 }
 
+/* Declines every live event, so that the event waits until fill() takes it. */
 static gboolean
 sink_put (HwSink *sink, HwEvent *event, guint64 resume_id)
 {
@@ -275,6 +277,7 @@ sink_wake (HwSink *sink)
   hw_polled_set_due (&((Page *) sink)->polled, 0);
 }
 
+/* Ends the wait for a new event, because headwayd stops or the client has hung up. */
 static void
 stop_waiting (HwHttpRequest *request)
 {

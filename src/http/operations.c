@@ -12,7 +12,8 @@
 /* Enough for the longest list of receipts in indented JSON. */
 #define BODY_BYTES_MAX ((gsize) 512 * 1024)
 
-/* Indexes into the segments of the path `/bus/{bus}/groups/{group}`. */
+/* Indexes into the segments of the path `/bus/{bus}/groups/{group}`. The path of an operation in
+ * base/operations.c begins at FIRST_SEGMENT, after the name of the bus. */
 #define FIRST_SEGMENT 2
 #define GROUP_SEGMENT 3
 
@@ -39,7 +40,8 @@ call_free (gpointer data)
 }
 
 /* Gives the jobs of @reply, the answer to a take, back to their group if the caller has left too
- * many answers unread. Returns: whether it has done so. */
+ * many answers unread. Those answers stay in memory, so the caller gets an empty list until it has
+ * read them. Returns: whether the jobs were given back. */
 static gboolean
 give_back_unread (HwHttpRequest *request, const HwReply *reply)
 {
@@ -66,12 +68,13 @@ on_reply (const HwReply *reply, const GError *error, gpointer user_data)
   HwHttpRequest *request = user_data;
   const Call *call = request->data;
   const HwField *fields = hw_operations[call->id].reply;
+  /* Drops the reference that serve() has taken, when this function returns. */
   G_GNUC_UNUSED g_autoptr (HwHttpRequest) held = is_long_poll (call) ? NULL : request;
   GString *json;
 
   if (reply == NULL)
     hw_http_request_answer_error (request, error);
-  else if (fields->key == NULL)
+  else if (fields->key == NULL) /* the reply has no fields */
     hw_http_request_answer (request, 204, NULL);
   else
     {
@@ -86,7 +89,9 @@ on_reply (const HwReply *reply, const GError *error, gpointer user_data)
 }
 
 /* Cancels a long poll when its client hangs up, because a job that was handed to that client would
- * be stuck until its lease expires. */
+ * be stuck until its lease expires. The poll gets an empty answer, since the client may have closed
+ * only its sending side. Any other operation goes on, but on a cluster bus it may be dropped if it
+ * cannot be sent to the leader. */
 static void
 on_hang_up (HwHttpRequest *request)
 {
@@ -107,6 +112,7 @@ serve (HwHttpRequest *request)
                              ? hw_http_request_dup_segment (request, GROUP_SEGMENT)
                              : NULL;
   HwBus *bus = hw_http_request_lookup (request);
+  /* Owns the strings that `decoded` points to. */
   G_GNUC_UNUSED g_autoptr (GPtrArray) strings = NULL;
   g_autoptr (GError) error = NULL;
   g_auto (HwRequest) decoded = { 0 };
@@ -137,6 +143,8 @@ serve (HwHttpRequest *request)
   hw_http_request_forget_query (request);
 }
 
+/* A request with a `hang_up` function is answered with 401 if its token ends while it waits. An
+ * operation that waits for a commit takes effect regardless, so `is_final` exempts it. */
 static const HwHttpRequestClass *
 get_request_class (const Call *call)
 {

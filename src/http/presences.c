@@ -17,6 +17,7 @@
 /* The time that a client has from a response to its next poll, before its presence ends. */
 #define GRACE_US ((gint64) 5 * G_USEC_PER_SEC)
 
+/* One named presence, in the table of its account. */
 typedef struct
 {
   HwHttpContext *context; /* borrowed: owns self */
@@ -45,6 +46,7 @@ get_entries (const HwHttpContext *context, guint32 account)
   return g_hash_table_lookup (context->presences, GUINT_TO_POINTER (account));
 }
 
+/* Ends the presence and frees @self. The table of an account is removed with its last entry. */
 static void
 end_entry (Entry *self)
 {
@@ -96,7 +98,8 @@ set_due (Entry *self, gint64 delay_us)
                 on_due, self);
 }
 
-/* Precondition: a poll is waiting. */
+/* Answers the poll, which must be waiting, and keeps the presence. `request` is cleared first, so
+ * that on_poll_ended() does nothing when the data of the request is dropped. */
 static void
 answer_poll (Entry *self)
 {
@@ -129,6 +132,7 @@ on_poll_ended (gpointer data)
     end_entry (self);
 }
 
+/* Answers 503. If the poll was waiting, dropping its data ends the presence in on_poll_ended(). */
 static void
 refuse_poll (HwHttpRequest *request)
 {

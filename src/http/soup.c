@@ -5,8 +5,8 @@
 
 #include <string.h>
 
-/* The request that SoupServer is reading. Its streams are in memory and never block, so there is
- * only one exchange at a time. */
+/* The request that SoupServer is reading. SoupServer reads and writes memory, which never blocks,
+ * so the whole exchange happens inside soup_server_accept_iostream() and can live on the stack. */
 typedef struct
 {
   HwHttpRequest *request; /* borrowed */
@@ -16,8 +16,8 @@ typedef struct
 
 #define EXCHANGE_KEY "headway-exchange"
 
-/* The most header lines that are passed to SoupServer. Each line costs it a microsecond, and
- * headwayd has already read the lines that matter. */
+/* Header lines beyond this number are not passed to SoupServer, where each costs a microsecond. The
+ * handler misses none of them, because it reads the header that headwayd has parsed. */
 #define LINES_MAX 128
 
 /* --- The request ----------------------------------------------------------------------------- */
@@ -98,6 +98,8 @@ on_request (SoupServer *server,
   g_signal_connect (message, "wrote-headers", G_CALLBACK (steal), NULL);
 }
 
+/* Without `raw-paths`, SoupServer would decode the path and refuse some names that `/session/`
+ * accepts for a bus, such as one with `%00`. */
 static SoupServer *
 create_server (void)
 {
@@ -116,6 +118,7 @@ hw_soup_serve (HwHttpRequest *request, HwSoupHandler handler)
   g_autoptr (GInputStream) input = g_memory_input_stream_new_from_bytes (block);
   g_autoptr (GOutputStream) output = g_memory_output_stream_new_resizable ();
   g_autoptr (GIOStream) stream = g_simple_io_stream_new (input, output);
+  /* A placeholder for both ends of the stream; nothing connects to it. */
   g_autoptr (GSocketAddress) address = g_inet_socket_address_new_from_string ("127.0.0.1", 0);
   GMemoryOutputStream *head = G_MEMORY_OUTPUT_STREAM (output);
   Exchange exchange = { request, handler };
@@ -129,6 +132,7 @@ hw_soup_serve (HwHttpRequest *request, HwSoupHandler handler)
   if (exchange.is_accepted)
     return g_string_new_len (g_memory_output_stream_get_data (head),
                              (gssize) g_memory_output_stream_get_data_size (head));
+  /* A request that is still open was refused by SoupServer before it reached the handler. */
   if (hw_http_request_is_open (request))
     hw_http_request_answer_text (request, 400, "invalid_request", "the request is malformed");
   return NULL;

@@ -51,7 +51,8 @@ has_json_type (HwHttpRequest *request)
 }
 
 /* Appends @text to @data as a JSON string. Escapes can make it six times as long, so its size is
- * checked first, to avoid building an event that would be refused. */
+ * checked first, to avoid building an event that would be refused. For the same reason, an event
+ * larger than event-max-bytes is first checked against the rate limits. */
 static gboolean
 append_text (HwHttpRequest *request, GString *data, const char *text, gsize length, GError **error)
 {
@@ -79,6 +80,7 @@ append_text (HwHttpRequest *request, GString *data, const char *text, gsize leng
   return TRUE;
 }
 
+/* @start: the length of the byte order mark, which is left out. */
 static gboolean
 append_as_string (HwHttpRequest *request, GString *data, gsize start, GError **error)
 {
@@ -137,7 +139,8 @@ check_encoding (HwHttpRequest *request, const char *text, gsize length, GError *
 }
 
 /* Appends the body to @data as JSON, or else as a string. `curl -d` labels every body as a form, so
- * JSON is tried whatever the content type is. */
+ * JSON is tried whatever the content type is. A body that is labelled as JSON but is not JSON is
+ * refused, with the error of append_as_string() if that fails too. */
 static gboolean
 append_data (HwHttpRequest *request, GString *data, GError **error)
 {
