@@ -13,6 +13,8 @@ create_list_failed (const char *bus, const char *group, guint64 after_id)
                               g_variant_new_parsed ("{'after': <%t>}", after_id));
 }
 
+/* Makes the call that retries or discards failed jobs. If the application gives both @all and @ids,
+ * both are sent, so that headwayd refuses the call. */
 static HwCall *
 create_resolve (HwOperationId operation,
                 const char *bus,
@@ -31,7 +33,7 @@ create_resolve (HwOperationId operation,
 }
 
 /* Turns @call into the request that sets the options, now that @reply, (transfer full), has shown
- * that the group exists. */
+ * that the group exists. Returns: TRUE, so that the call is sent again. */
 static gboolean
 put_options (HwCall *call, GVariant *reply)
 {
@@ -42,6 +44,8 @@ put_options (HwCall *call, GVariant *reply)
   return TRUE;
 }
 
+/* The operation that sets options also creates a missing group, so the call first gets the group,
+ * and fails if there is none. A group that is deleted between the two requests is created again. */
 static HwCall *
 create_change (const char *bus, const char *group, GVariant *options)
 {
@@ -78,7 +82,8 @@ to_jobs (GVariant *result)
  * @error: return location for an error
  *
  * Creates a consumer group, or changes the given options of an existing one. The options `topics`
- * and `types` (`as`), `from` and `by` (`s`) and `ordered` and `newest-only` (`b`) are fixed.
+ * and `types` (`as`), `by` (`s`) and `ordered` and `newest-only` (`b`) are fixed when the group is
+ * created, and a different value is an error. `from` (`s`) is ignored for an existing group.
  * `attempts` and `retry-ms` (`u`) can change, and since 0.3 so can `paused` (`b`), `max-running`,
  * `max-running-per-queue` and `timeout-ms` (`u`), and `rate` and `report-to` (`s`). An empty list
  * counts as not given. A [class@Headway.Worker] creates its group by itself.
@@ -392,7 +397,7 @@ headway_client_list_groups_finish (HeadwayClient *self, GAsyncResult *result, GE
  * @cancellable: (nullable): a cancellable
  * @error: return location for an error
  *
- * Deletes a consumer group with its progress and its failed jobs.
+ * Deletes a consumer group with its position in the bus and its failed jobs.
  *
  * Returns: `TRUE` if the group was deleted
  *
@@ -547,7 +552,7 @@ headway_client_list_failed_finish (HeadwayClient *self, GAsyncResult *result, GE
  * @cancellable: (nullable): a cancellable
  * @error: return location for an error
  *
- * Lets failed jobs wait again, with a full set of attempts.
+ * Turns failed jobs into waiting jobs, with a full set of attempts.
  *
  * Returns: the number of failed jobs that were found, or 0 on error
  *

@@ -105,6 +105,8 @@ take_page (HwCall *call, GVariant *reply)
     }
   if (!is_early && !is_set (held, "more") && call->pending != NULL)
     {
+      /* These ids are listed, but others remain. The page is changed to look as if more followed,
+       * so that hw_call_add_page() continues with the remaining ids and the same `after`. */
       g_autoptr (GVariant) ids = call->pending;
       const char *after = "0";
 
@@ -209,8 +211,7 @@ join_pages (GVariant *result)
  * `failed`, `cancelled` or `unknown`. Where they apply, it also has `group`, `worker`, `reason` and
  * `stack` (`s`), `attempts` (`u`), `started-at`, `progress-at`, `retry-at` and `finished-at` (`x`,
  * microseconds since 1970), `cancelling` and `result-expired` (`b`), and `progress`, `result` and
- * `event` as JSON text
- * (`s`).
+ * `event` as JSON text (`s`).
  *
  * Returns: (transfer full): an `aa{sv}` in id order
  *
@@ -365,8 +366,9 @@ headway_client_wait_for_jobs_finish (HeadwayClient *self, GAsyncResult *result, 
  * @error: return location for an error
  *
  * Cancels unfinished jobs, and failed jobs that are selected by id or state. The selector is that
- * of [method@Headway.Client.list_jobs], with at most 4096 ids. If it has nothing but a `group`, it
- * needs `all` (`b`). After an error some jobs may have been cancelled, so repeat the call.
+ * of [method@Headway.Client.list_jobs], with at most 4096 ids and without `limit`, `after` or
+ * `order`. If it has nothing but a `group`, it needs `all` (`b`). After an error some jobs may have
+ * been cancelled, so repeat the call.
  *
  * Returns: the number of jobs, or 0 on error
  *

@@ -101,7 +101,8 @@ create_list (const char *bus)
   return call;
 }
 
-/* Returns: (transfer full): @item, an element of a reply, as an `a{sv}`. */
+/* Returns: (transfer full): @item, an element of a reply, as an `a{sv}`. The two older operations
+ * return tuples, and those of ListScheduled() are a prefix of those of FindScheduled(). */
 static GVariant *
 to_dict (GVariant *item)
 {
@@ -180,8 +181,8 @@ to_events (GVariant *result)
  * headway_client_schedule:
  * @self: a client
  * @bus: the name of a bus
- * @event: an event with [property@Headway.Event:delay-ms], [property@Headway.Event:at] or
- *   [property@Headway.Event:every-ms]
+ * @event: an event with [property@Headway.Event:delay-ms], [property@Headway.Event:at],
+ *   [property@Headway.Event:every-ms] or [property@Headway.Event:cron]
  * @cancellable: (nullable): a cancellable
  * @error: return location for an error
  *
@@ -216,8 +217,8 @@ headway_client_schedule (HeadwayClient *self,
  * headway_client_schedule_async:
  * @self: a client
  * @bus: the name of a bus
- * @event: an event with [property@Headway.Event:delay-ms], [property@Headway.Event:at] or
- *   [property@Headway.Event:every-ms]
+ * @event: an event with [property@Headway.Event:delay-ms], [property@Headway.Event:at],
+ *   [property@Headway.Event:every-ms] or [property@Headway.Event:cron]
  * @cancellable: (nullable): a cancellable
  * @callback: (scope async) (nullable): called when the operation is complete
  * @user_data: data to pass to @callback

@@ -10,10 +10,11 @@
 
 #include <glib/gi18n-lib.h>
 
-/* Only this much of the start and of the end of a long reason is sent. headwayd keeps less than
- * that, and a longer text could exceed the size limit of a request. */
+/* Only this many bytes from each end of a long reason are sent, because the whole text could exceed
+ * the size limit of a request. headwayd also cuts out the middle, and keeps 4096 bytes in all. */
 #define REASON_END_BYTES ((gsize) 4096)
-#define DELAY_MAX_MS     (60 * 60 * 1000)
+/* The longest delay after a failed attempt, which equals the longest retry delay of a group. */
+#define DELAY_MAX_MS (60 * 60 * 1000)
 
 /**
  * HeadwayJob:
@@ -44,7 +45,7 @@ struct _HeadwayJob
   gint64 failed_at;
   GCancellable *cancellable; /* owned */
 
-  char *receipt;    /* owned, nullable */
+  char *receipt;    /* owned; NULL in a job from headway_client_list_failed(), as is `leases` */
   GMutex lock;      /* guards `leases` */
   HwLeases *leases; /* owned; NULL once the job is settled */
 };
@@ -94,8 +95,8 @@ install_properties (GObjectClass *object_class)
      * HeadwayJob:cancellable:
      *
      * Is cancelled within two seconds after someone has cancelled the job or its lease has ended;
-     * [method@Headway.Job.is_lease_lost] tells which. Stop working then, and settle the job. An
-     * acknowledgment still makes it `done`.
+     * [method@Headway.Job.is_lease_lost] tells which. Stop working then, and settle the job. In
+     * both cases, an acknowledgment still makes the job `done`.
      *
      * This needs no main loop, so handlers of the cancellable run in a thread of the library. In
      * GJS they run in the main loop.
@@ -265,8 +266,9 @@ headway_job_set_progress (HeadwayJob *self, const char *progress, GError **error
 
 /* --- Outcomes --------------------------------------------------------------------------------- */
 
-/* @nack: (transfer floating): the options of Nack(), or NULL to acknowledge. @result:
- * (nullable). */
+/* Passes the outcome to the leases, unless the job is already settled. @nack: (transfer floating):
+ * the options of the D-Bus method Nack(), or NULL to acknowledge. @result: (nullable): JSON, for an
+ * acknowledgment. */
 static void
 settle (HeadwayJob *self, GVariant *nack, const char *result)
 {
@@ -291,6 +293,7 @@ shorten_reason (const char *reason)
 
   if (text->len > 2 * REASON_END_BYTES)
     g_string_erase (text, REASON_END_BYTES, (gssize) (text->len - 2 * REASON_END_BYTES));
+  /* A GVariant string must be valid UTF-8, and the cut may have split a character. */
   return g_utf8_make_valid (text->str, -1);
 }
 
@@ -410,8 +413,8 @@ headway_job_release (HeadwayJob *self)
 /**
  * headway_job_postpone:
  * @self: a job
- * @reason: (nullable): why it has to wait; lists of jobs show it until then
- * @delay_ms: the delay before it starts again; values above one day count as one day
+ * @reason: (nullable): why the job has to wait; lists of jobs show this while it waits
+ * @delay_ms: the delay before the job starts again; values above one day count as one day
  *
  * Returns the job to its group for later, without counting this attempt. It is meant for a job
  * that cannot run yet, such as one that has met the rate limit of a remote service.
@@ -424,6 +427,7 @@ headway_job_release (HeadwayJob *self)
 void
 headway_job_postpone (HeadwayJob *self, const char *reason, guint delay_ms)
 {
+  /* headwayd limits `delay-ms` to the length of the longest lease, and refuses a higher value. */
   nack (self, reason,
         g_variant_new_parsed ("{'release': <true>, 'delay-ms': <%u>}",
                               (guint) MIN (delay_ms, HW_LEASE_MS_MAX)));

@@ -6,7 +6,7 @@
 
 G_BEGIN_DECLS
 
-/* Takes over the members of @lease. */
+/* The job becomes the owner of the members of @lease, so the caller must not free them. */
 HeadwayJob *hw_job_new (HwLeases *leases, const HwLease *lease);
 /* @entry: one of the `jobs` in the result of HW_OPERATION_LIST_FAILED. */
 HeadwayJob *hw_job_new_failed (GVariant *entry);

@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* The thread has at most two calls under way: a take, which gets jobs and may wait for 20 s, and an
- * update, which settles or extends leases. A call that fails while headwayd is unavailable is
- * simply made again. That is safe because a receipt takes effect only once, and because the leases
- * of a take whose answer was lost expire. Other threads only change the state, and step() acts on
- * it. */
+/* The thread has at most one take under way, which gets jobs and may wait for 20 s, and one update,
+ * which settles or extends leases. If such a call fails while headwayd is unavailable, it is simply
+ * made again. That is safe because a receipt takes effect only once, and because the leases of a
+ * take whose answer was lost expire. Other threads only change the state, and step() acts on it. */
 #include "config.h"
 
 #include "lib/jobs/leases.h"
@@ -72,7 +71,7 @@ struct _HwLeases
   GCond changed;     /* for hw_leases_await(), and for a flush once the worker has ended */
   GSource *listener; /* owned, nullable */
   HwLeaseStatus status;
-  HwLeaseStatus reported; /* only its flags are used */
+  HwLeaseStatus reported; /* as last taken by the worker; only its flags are used */
   gboolean is_watched;    /* a flush is waiting for confirmations */
   gboolean has_waiter;    /* a caller waits for `changed`, and takes the status afterwards */
   gboolean has_given_up;  /* a flush has failed, and there has been no outcome since */
@@ -90,10 +89,10 @@ struct _HwLeases
   guint n_dropped;
 
   GVariant *group_options; /* owned; NULL once the group exists */
-  HwCall *take;            /* owned, nullable */
+  HwCall *take;            /* owned, nullable: the take, or before that the creation of the group */
   GPtrArray *carried_acks; /* owned: sent with that take, and confirmed only by its answer */
   gint64 take_drop_us;     /* when to give up on `take`, once it is being ended; otherwise 0 */
-  HwCall *cancel;          /* owned, nullable */
+  HwCall *cancel;          /* owned, nullable: the CancelTake() that ends `take` on D-Bus */
   HwCall *update;          /* owned, nullable */
   HwCall *description;     /* owned, nullable: the call that describes the bus */
   gint64 extend_due_us;
@@ -255,6 +254,7 @@ count_unconfirmed (HwLeases *self)
   return count;
 }
 
+/* Does nothing while an earlier extension is queued, so that they do not pile up in an outage. */
 static void
 queue_extensions (HwLeases *self)
 {
@@ -548,6 +548,7 @@ on_updated (HwCall *call, gpointer user_data)
   g_clear_pointer (&self->update, hw_call_free);
 }
 
+/* The answer to CancelTake() does not matter, because stop_take() waits for that of the take. */
 static void
 on_cancelled (HwCall *call, gpointer user_data)
 {
@@ -637,6 +638,7 @@ start_update (HwLeases *self)
                          "receipts",
                          g_variant_new_strv ((const char *const *) update->receipts->pdata,
                                              update->receipts->len));
+  /* Since 0.3, a heartbeat is an extension that also carries progress and reports cancellations. */
   if (!update->is_plain && operation == HW_OPERATION_EXTEND)
     operation = HW_OPERATION_HEARTBEAT;
   else if (!update->is_plain && update->values != NULL)
@@ -663,12 +665,15 @@ start_take (HwLeases *self)
                            on_taken);
 }
 
+/* Whether a take is under way although its jobs are no longer wanted. */
 static gboolean
 has_stray_take (HwLeases *self)
 {
   return self->take != NULL && (self->status.is_over || !self->is_wanted);
 }
 
+/* Ends the take as described at TCP_WAIT_MS, and drops it if it has no answer by `take_drop_us`.
+ * The call that creates the group brings no jobs, so it is dropped at once. */
 static void
 stop_take (HwLeases *self, gint64 now_us)
 {
@@ -695,6 +700,7 @@ stop_take (HwLeases *self, gint64 now_us)
 
 /* --- The thread ----------------------------------------------------------------------------- */
 
+/* Lowers @next_us (-1: never) to @due_us, if that time is pending and in the future. */
 static void
 consider (gint64 *next_us, gboolean is_pending, gint64 due_us, gint64 now_us)
 {
@@ -730,6 +736,7 @@ step (HwLeases *self)
       start_update (self);
       start_take (self);
     }
+  /* A take may confirm its acks only after 20 s, so a flush sends them again in an update. */
   if (self->is_flushing)
     queue_acks (self, self->carried_acks);
   if (self->is_flushing || now_us >= self->acks_due_us)
@@ -872,7 +879,7 @@ hw_leases_set_progress (HwLeases *self, const char *receipt, const char *progres
   held->progress = g_strdup (progress);
 }
 
-/* @nack: (nullable). */
+/* Whether @nack, (nullable), leaves it to the group whether and when the job is tried again. */
 static gboolean
 is_plain_failure (GVariant *nack)
 {

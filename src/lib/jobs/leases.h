@@ -36,7 +36,7 @@ typedef struct
 typedef struct
 {
   gboolean is_connected;
-  gboolean is_awaited;
+  gboolean is_awaited; /* the worker waits for its bus to be created */
   gboolean has_job;
   gboolean is_over; /* no further job will be taken */
   GError *error;    /* owned, nullable: the error that has ended the worker */

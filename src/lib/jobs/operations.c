@@ -20,6 +20,8 @@ convert_reply (HwCall *call, GVariant *reply)
   return g_variant_ref_sink (hw_arguments_unpack (operation->out, reply));
 }
 
+/* An operation with HW_OPERATION_PROPERTIES is the GetAll() of the group's properties. The
+ * signature of a reply is interned, because the call only borrows it. */
 static void
 write_arguments (HwCall *call, GVariant *request)
 {
@@ -41,6 +43,8 @@ write_arguments (HwCall *call, GVariant *request)
 
 /* --- HTTP ------------------------------------------------------------------------------------ */
 
+/* Adds what only the reply on D-Bus has, namely `created` and the object paths, so that the result
+ * is the same on both transports. Returns: (transfer full): NULL for a malformed @body. */
 static GVariant *
 convert_body (HwCall *call, const char *body)
 {
@@ -73,6 +77,7 @@ append_parameter (GString *path, const char *name, GVariant *value)
   hw_web_append_parameter (path, name, text);
 }
 
+/* Every key of @request must be in @fields. */
 static void
 append_parameters (GString *path, const HwField *fields, GVariant *request)
 {
@@ -112,8 +117,8 @@ create_call (const char *bus, const char *group, const char *http_method)
   HwCall *call = hw_call_new (bus, http_method, "");
 
   call->group = group != NULL ? g_utf8_make_valid (group, -1) : NULL;
-  /* headwayd validates the group name. Only the few names that would turn the URL into that of
-   * another route are refused here. */
+  /* headwayd validates the group name. Only names that would turn the URL into that of another
+   * route are refused here. As for a bus, those are "", ".", ".." and names with a slash. */
   if (call->error == NULL && group != NULL && !hw_web_check_bus (call->group, NULL))
     hw_failure_refuse (&call->error, HEADWAY_ERROR_INVALID_NAME,
                        _ ("\"%s\" is not a valid group name"), call->group);
@@ -134,8 +139,8 @@ hw_call_set_request (HwCall *call, GVariant *request)
   call->write = write_request;
 }
 
-/* Makes @call ask for the page after @next. Returns: FALSE if @page has reached the `limit` of the
- * request, which applies to all pages together. */
+/* Makes @call ask for the page after @next. The items of @page are in the first field of the reply.
+ * Returns: FALSE if they reach the `limit` of the request, which applies to all pages together. */
 static gboolean
 write_next_request (HwCall *call, GVariant *page, const char *next)
 {
@@ -173,13 +178,16 @@ hw_call_add_page (HwCall *call, GVariant *page)
     }
   g_variant_builder_add_value (&pages, last);
   call->result = g_variant_ref_sink (g_variant_builder_end (&pages));
+  /* A list of jobs has a `next` even on its last page, where `more` is false. On D-Bus, a list of
+   * scheduled events has no `more`, and ends with an empty `next`. */
   g_variant_lookup (last, "next", "&s", &next);
   return *next != '\0' && (!g_variant_lookup (last, "more", "b", &has_more) || has_more) &&
          write_next_request (call, last, next);
 }
 
-/* @reply: (transfer full) (nullable): NULL for a malformed answer. Returns: whether to call
- * again. */
+/* Stores @reply, (transfer full), which is NULL for a malformed answer. The list of failed jobs has
+ * a numeric `next` and is not continued here, because the application asks for each page itself.
+ * Returns: whether to call again. */
 static gboolean
 take_reply (HwCall *call, GVariant *reply)
 {
@@ -225,7 +233,7 @@ hw_call_set_operation (HwCall *call, HwOperationId operation)
 {
   call->operation = operation;
   call->http.method = hw_operations[operation].http_method;
-  call->write = write_request;
+  call->write = write_request; /* call.c clears this each time it has written the request */
 }
 
 HwCall *

@@ -12,9 +12,10 @@ G_BEGIN_DECLS
  * @group: (nullable)
  * @request: (transfer floating) (nullable): an `a{sv}` with the fields of the request
  *
- * The result is an `a{sv}` with the fields of the reply. Pass its events to
- * hw_received_from_result(). If the reply has the string `next`, the call fetches further pages
- * up to the last one or to the `limit` of the request, and the result is an `aa{sv}` of all pages.
+ * The result is an `a{sv}` with the fields of the reply. The form of its events depends on the
+ * transport, so read them with hw_received_from_result(). If the reply has the string `next`, the
+ * call fetches further pages up to the last one or to the `limit` of the request, and the result is
+ * an `aa{sv}` of all pages.
  */
 HwCall *hw_method_operation (HwOperationId operation,
                              const char *bus,
@@ -25,16 +26,19 @@ HwCall *hw_method_operation (HwOperationId operation,
 void hw_call_set_operation (HwCall *call, HwOperationId operation);
 /* @request: (transfer floating). */
 void hw_call_set_request (HwCall *call, GVariant *request);
-/* Adds @page, (transfer full), to the result. Returns: whether @call now asks for the next page. */
+/* Adds @page, (transfer full), to the result of @call. A call with a `take_reply` of its own has to
+ * do that itself. Returns: whether @call now asks for the next page. */
 gboolean hw_call_add_page (HwCall *call, GVariant *page);
 /* Makes the call that ends the waiting takes of this connection. It exists only on D-Bus. */
 HwCall *hw_method_cancel_take (const char *bus, const char *group);
 
-/* Checks the `a{sv}` @dict as headwayd would. @fields: describe members of HwRequest. */
+/* Checks the `a{sv}` @dict as headwayd would. @fields: the `request` table of an operation, because
+ * the values are parsed into an HwRequest. */
 gboolean hw_operation_check (const HwField *fields, GVariant *dict, GError **error);
 
-/* These read a field of the @result, (transfer full) (nullable), of an operation.
- * hw_result_get_field() returns (transfer full) (nullable). */
+/* These read a field of the @result, (transfer full), of an operation, which is NULL if the call
+ * has failed. hw_result_get_field() returns (transfer full) (nullable). hw_result_to_count()
+ * returns the field `count`, whose width depends on the operation, or else 0. */
 GVariant *hw_result_get_field (GVariant *result, const char *key);
 guint64 hw_result_to_count (GVariant *result);
 

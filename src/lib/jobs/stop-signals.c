@@ -30,6 +30,7 @@ static int n_holders;
 static int first_ms;      /* when the first signal came, modulo 2^32; 0: none has */
 static int second_signal; /* 0: none has come */
 
+/* The lowest bit is set so that the result is never 0, which `first_ms` uses for "no signal". */
 static int
 get_now_ms (void)
 {

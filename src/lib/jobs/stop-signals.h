@@ -11,7 +11,7 @@ G_BEGIN_DECLS
 typedef struct
 {
   /* `stop` runs for the first signal and `abort` for the second, both in a thread of the library.
-   * The process is killed afterwards, so `abort` must return by @deadline_us. */
+   * The process is killed after `abort`, which must therefore return by @deadline_us. */
   void (*stop) (gpointer data);
   void (*abort) (gpointer data, gint64 deadline_us);
   gpointer data; /* borrowed until hw_stop_signals_remove() */

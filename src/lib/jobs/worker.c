@@ -768,8 +768,9 @@ headway_worker_pause (HeadwayWorker *self)
  * @error: return location for an error
  *
  * Waits until headwayd has the outcome of every job that has been settled so far, for at most
- * [property@Headway.Client:retry-ms]. Closing the worker, dropping it and a normal exit of the
- * program do the same, but can only log a warning if it fails.
+ * [property@Headway.Client:retry-ms]. A limit below one second, or below three over TCP, is raised
+ * to that. Closing the worker, dropping it and a normal exit of the program wait in the same way,
+ * but can only log a warning if that fails.
  *
  * After a cancelled [method@Headway.Worker.next], it also waits until headwayd can hand this worker
  * no further job. Over TCP, that takes up to two seconds.
@@ -934,8 +935,8 @@ headway_worker_class_init (HeadwayWorkerClass *klass)
   /**
    * HeadwayWorker::closed:
    * @self: the worker
-   * @error: (nullable): the error, or `NULL` if the bus, the worker or the client was closed or if
-   *   the group is empty
+   * @error: (nullable): the error, or `NULL` if the bus, the worker or the client was closed, if a
+   *   stop signal has ended the worker, or if the group is empty
    *
    * Emitted when the worker has ended and will take no more jobs.
    *
