@@ -6,7 +6,8 @@ Importing this module registers the URL scheme `headway`.
     import headway.celery
     app = Celery('shop', broker='headway://', backend='headway://')
 
-Without the import, the scheme of the broker is `headway.celery.transport`.
+An application that cannot add the import uses the broker URL `headway.celery.transport://`, which
+makes kombu import this module.
 """
 # mypy: disable-error-code="import"
 from celery.app.backends import BACKEND_ALIASES

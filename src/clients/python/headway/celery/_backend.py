@@ -198,7 +198,7 @@ class Backend(KeyValueStoreBackend):
     def on_task_call(self, producer: Any, task_id: str) -> Json:
         """If a task is sending itself again, notes where the states of its next attempt will begin.
 
-        The id is stored in the RETRY state, for States.skip_late_retry().
+        The last id of the results bus is stored in the RETRY state, for States.skip_late_retry().
         """
         if (request := _find_own_request()) is not None and request.id == task_id:
             # An exception here would make Celery reject the task.

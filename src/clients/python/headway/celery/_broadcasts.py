@@ -16,7 +16,7 @@ from ._messages import Assembler
 from ._routing import Filter
 from ._window import Window
 
-BROADCASTS_MAX = 1000  # messages in the inbox for a consumer without a prefetch count
+BROADCASTS_MAX = 1000  # the most unsettled messages of a consumer, whatever its prefetch count
 # The most cursors that a process keeps. With rpc://, each thread of a web server has a queue.
 CURSORS_MAX = 4096
 
@@ -107,6 +107,10 @@ class Broadcasts:
             self.window.set_held(self, 0 if self.stop.is_set() else self.n_held)
 
     def _hand_over(self, data: Any, position: str | None) -> None:
+        """Waits for room in the window, and passes a message to Celery.
+
+        A consumer without any message does not wait, so that prefetched tasks cannot block it.
+        """
         with self.window.lock:
             self.window.changed.wait_for(
                 lambda: self.stop.is_set()

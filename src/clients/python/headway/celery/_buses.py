@@ -84,7 +84,7 @@ class _Plan:
 
 @dataclasses.dataclass(frozen=True)
 class _Look:
-    """The cached description of a bus or group. It is None for a missing or unusable one."""
+    """A cache entry for a bus or group. `description` is None if that is missing or unusable."""
 
     description: Json | None
     valid_until: float  # monotonic
@@ -344,7 +344,8 @@ class Buses:
     def ensure_optional(self, bus: str, is_fresh: bool = False) -> Json | None:
         """Returns the description of the chord bus or revocation bus, or None if it is unusable.
 
-        A missing bus is created here, because a publish would create it only in memory.
+        A missing bus is created here, because a publish would create it only in memory. With
+        `is_fresh`, the cache is used only if it says that the bus is unusable.
         """
         look = self.looks.get(bus)
         if (
@@ -383,6 +384,7 @@ class Buses:
         return look.description
 
     def _check_tasks(self, bus: Json | None) -> None:
+        """Warns once if the task bus can drop tasks. A `bus` of None counts as a queue."""
         is_queue = bus is None or bus.get("whenFull") == "refuse"
         if bus is not None and not is_queue and self.is_queue is not False:
             storage = "cluster" if bus["storage"] == "cluster" else "durable"

@@ -89,7 +89,7 @@ def _ignores_arguments(callback: Any) -> bool:
 class Record:
     """What has been read of a chord."""
 
-    position: str
+    position: str  # the position on the chord bus at which reading continues
     header: Shape | None = None
     # When the chord began. An earlier result belongs to another task with the same id.
     began_ms: int = 0
@@ -99,7 +99,7 @@ class Record:
     results: dict[Any, Json] = dataclasses.field(default_factory=dict)
     claims: list[str] = dataclasses.field(default_factory=list)
     is_done: bool = False
-    is_damaged: bool = False
+    is_damaged: bool = False  # whether headwayd has skipped damaged events of the bus
 
     def get_shape(self) -> Shape:
         return [*(self.header or ()), *self.added]
@@ -202,6 +202,7 @@ class Chord:
             event["topic"] not in record.parts
             or self._decode(record.parts[event["topic"]])["status"] != states.SUCCESS
         ):
+            # A member can run more than once. Its later part counts, unless one was a SUCCESS.
             record.parts[event["topic"]] = data
 
     def read(self, record: Record) -> None:

@@ -16,6 +16,7 @@ QUIET = 600  # seconds between two messages about one bus
 
 
 def count_room(bus: Json) -> int:
+    """Returns the capacity of `bus` in bytes, including what is in use."""
     return int(bus["ringMaxBytes" if bus["storage"] == "memory" else "keepBytes"])
 
 

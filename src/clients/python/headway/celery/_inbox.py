@@ -69,6 +69,7 @@ class Inbox:
             self.bell, self.is_ringing = None, False
 
     def put(self, items: list[Delivery | Error], is_task: bool = False) -> None:
+        """Adds `items`, and wakes Celery's event loop even if the list is empty."""
         with self.changed:
             (self.tasks if is_task else self.broadcasts).extend(items)
             self.changed.notify()

@@ -74,7 +74,7 @@ class InterimStates:
         self.pieces_end = 0  # `n_bytes` just after the pieces were written
         self.lock = threading.RLock()  # the threads of a task can share a backend
         self.n_bytes = 0
-        self.checks_at: float = CHECK_BYTES
+        self.checks_at: float = CHECK_BYTES  # the `n_bytes` above which _check_share() runs
 
     def _tally(self, data: Any) -> None:
         self.n_bytes += len(encode(data))

@@ -10,9 +10,11 @@ import hashlib
 import re
 
 UNLOCK_TASK = "celery.chord_unlock"
-# In a lane name with more words than this, the dots are escaped.
+# A lane name with more dot-separated words than this becomes a single segment, because a topic can
+# have only 20 segments.
 LANE_WORDS_MAX = 16
-KEY_WORDS_MAX = 4  # how many words of a routing key go into the topic of a broadcast
+# The topic of a broadcast has only this many words of the routing key, so that it fits 256 bytes.
+KEY_WORDS_MAX = 4
 
 _UNSAFE = re.compile(r"[^\w@:=+,/-]")
 
@@ -32,7 +34,8 @@ def _hash(text: str) -> str:
 def to_segment(text: str, max_bytes: int = 96) -> str:
     """Returns `text` as one topic segment, percent-encoding the characters that are not allowed.
 
-    The end of a text that is longer than `max_bytes` is replaced by a hash.
+    If the encoded text is longer than `max_bytes`, its end is replaced by a hash of 33 bytes. The
+    empty text becomes "%".
     """
     escaped = _UNSAFE.sub(_escape, text) or "%"
     # A topic cannot begin with the segment "headway".
@@ -58,7 +61,8 @@ def to_task_pattern(queue: str) -> str:
 def to_task_topic(queue: str, key: str) -> str:
     """Returns the topic for the tasks of `queue` in the lane `key`.
 
-    The dots of a key such as "shop.tasks.send" stay, so that patterns can select a module.
+    `key` is usually the tenant of the task, which is a header, or else the name of the task. The
+    dots of a key such as "shop.tasks.send" stay, so that patterns can select a module.
     """
     is_short = len(key) <= 150 and key.count(".") < LANE_WORDS_MAX
     is_dotted = is_short and re.fullmatch(r"[\w-]+(\.[\w-]+)+", key, re.ASCII)
@@ -66,10 +70,10 @@ def to_task_topic(queue: str, key: str) -> str:
 
 
 def to_held_topic(topic: str) -> str:
-    """Returns the topic for delayed tasks that workers will postpone.
+    """Returns the topic for delayed tasks that wait as postponed jobs (see _delays.py).
 
-    These tasks get a lane of their own, so that they take neither the turns nor the room of the due
-    tasks of their tenant.
+    These tasks get a lane of their own, so that they use neither the turns of the lane `topic` nor
+    its part of the queue, which are needed for tasks that are due.
     """
     return f"{topic}.%held"
 
@@ -84,7 +88,10 @@ def to_held_patterns(queue: str) -> list[str]:
 
 
 def to_due_topic(topic: str) -> str:
-    """Returns the topic for scheduled tasks that could expire behind the backlog of `topic`."""
+    """Returns the topic for scheduled tasks that have the option `expires`.
+
+    They get a lane of their own, because they could expire while waiting in the lane `topic`.
+    """
     return f"{topic}.%due"
 
 

@@ -62,6 +62,7 @@ _IGNORED_SETTINGS = {
         _CONNECTIONS,
     ),
 }
+# These values get no warning: they are the defaults, so the application need not have set them.
 _WITHOUT_EFFECT = {"queue_order_strategy": "round_robin", "redis_socket_timeout": 120}
 
 

@@ -111,6 +111,8 @@ class Publication:
         )
         self.began_at = time.time()
         self.is_compressed = False
+        # Where a delayed task goes. Later attempts keep these choices, because they reuse the
+        # idempotency key and so have to send the same event.
         self.is_scheduled: dict[str, bool] = {}  # by queue
         self.has_own_lane: dict[str, bool] = {}  # by queue
         self.caveat = ""  # what earlier attempts have done, for the message of a later error
@@ -139,7 +141,7 @@ class Publication:
                 if error.in_doubt:
                     self.caveat = "; the message may have been published"
                 if error.code == "key_reused" and self.is_key_fixed:
-                    return {}
+                    return {}  # an earlier run of publishing_once() has published this task
                 if error.status == 413 and not self.is_compressed:
                     self.is_compressed = True
                     continue
@@ -232,7 +234,7 @@ class Publication:
         groups = [buses.verify_group(queue) for queue in queues]
         for number, (queue, group) in enumerate(zip(queues, groups), 1):
             envelope: Json = {"topic": to_task_topic(queue, lane), "data": data}
-            if priority and "postponed" in group:
+            if priority and "postponed" in group:  # only headwayd 0.5 and later have this member
                 envelope["priority"] = priority
             elif priority:
                 warn_once("this headwayd ignores the priority of a task; upgrade it to 0.5")

@@ -22,8 +22,8 @@ from ._waking import KEY_PREFIX, WAKE_TOPIC, Waker, to_key
 
 TOPICS = ["chord.*.part.*", WAKE_TOPIC]
 PAUSE_MIN, PAUSE_MAX = 0.05, 0.5  # seconds between two reads of a busy bus
-RECENT_EVENTS = 256
-WAKERS_MAX = 32  # with more, the parts of all types are read
+RECENT_EVENTS = 256  # how far back _relay() looks for parts that may not have woken their chord
+WAKERS_MAX = 32  # with more other Wakers than this, the parts of all types are read
 
 
 class Relay:

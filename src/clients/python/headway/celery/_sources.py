@@ -56,8 +56,9 @@ class _Group(Group):
 class _Slots:
     """The Slots of one queue, which are its part of the channel's Window.
 
-    A poll asks for one job and reserves no slot, because an idle queue would otherwise keep the
-    other queues from filling the window.
+    A *poll* is a take that waits for a job, because the group had none left. It asks for one job
+    and reserves no slot, because an idle queue would otherwise keep the other queues from filling
+    the window.
     """
 
     polls_without_slot = True
@@ -225,6 +226,7 @@ class Jobs:
         """
         window = self.window
         with window.lock:
+            # The window already counts the polled job, so a room of 0 is enough.
             if window.changed.wait_for(
                 lambda: window.count_room() >= 0, window.freed_at + SLOT_WAIT - time.monotonic()
             ):

@@ -38,7 +38,7 @@ BOOKKEEPING = "children", "args", "kwargs"
 # The following members are added inside the serialized state instead of beside it in the event,
 # because version 0.4 can read a format other than JSON only as a plain string.
 PROVISIONAL = "headway_provisional"  # marks a final state that does not prove the end of its task
-INNER_PIECES = "headway_pieces"
+INNER_PIECES = "headway_pieces"  # the reference to the pieces of a state that is not JSON
 LATER_CHILDREN = "headway_children"  # the children gained since the pieces were written
 SENT_AFTER = "headway_sent_after"  # in a RETRY: the last event id before the next attempt was sent
 # The most provisional states that find_outcome() skips. After a revocation, each worker stores one.
@@ -281,7 +281,7 @@ class Watch:
 
     def _try_to_create_bus(self) -> bool:
         """Creates the results bus, or returns False to leave that to the first worker."""
-        self.backoff.next()
+        self.backoff.next()  # counts as a failure, so that _try() does not call this again
         try:
             self.states.create_bus()
         except Error:

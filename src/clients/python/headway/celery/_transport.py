@@ -68,6 +68,8 @@ def _retryable(
 ) -> Iterator[None]:
     """Converts errors that are worth a retry to Unavailable.
 
+    These include a full bus and an exceeded quota, unless `is_quota_final` is set.
+
     The message also says what earlier attempts of `publication` have done, because kombu reports
     only the last error of a publish. That error may come from reconnecting, so `publication`
     defaults to that of the exception that kombu is handling.

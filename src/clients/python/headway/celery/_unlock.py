@@ -1,9 +1,15 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """The unlock task, which waits for the members of a chord and then starts its callback.
 
-It is Celery's own celery.chord_unlock with two more arguments, `progress` and `idleness`, so that a
-worker of version 0.4 can run it too. `progress` lists a few members that have not ended. The task
-reads the whole chord only when those members have ended, which happens a few times at most.
+_chords.py defines members, parts, claims and the record of a chord.
+
+The task keeps the name and the arguments of Celery's own celery.chord_unlock, so that a worker with
+version 0.4 of this package, which runs Celery's task, can handle its messages too. It adds the
+arguments `progress` and `idleness`, which Celery's task ignores.
+
+Most runs check only the last few missing members, which `progress` lists. The whole record is read
+when those have ended, which is seldom because members tend to end in order. It is also read when it
+has to be copied or may be lost, and every SLEEP_MAX seconds while further members are missing.
 
 While members keep ending, the task polls by retrying itself. Otherwise its message sleeps in the
 schedule for as long as the chord has been idle, so that the delay doubles each time. The last
@@ -34,18 +40,18 @@ from ._names import UNLOCK_TASK
 from ._publisher import Sleep, publishing_once, sleeping
 from ._waking import SLEEP_MAX, Waker, find_waker, to_awaited_topic
 
-WATCHED_MAX = 32
+WATCHED_MAX = 32  # the most members in Progress.watched
 # Seconds before the first check of a chord, so that a short chord ends soon. The delay then
 # doubles up to the application's retry interval.
 FIRST_DELAY = 0.125
 WARN_AFTER = 24 * 3600  # seconds without progress
-# A chord is copied only if it takes at most 1/COPIED_SHARE of the bus.
+# _Run._renew() copies a record only if it takes at most 1/COPIED_SHARE of the chord bus.
 COPIED_SHARE = 16
 
 # Celery's own task, which an older worker runs, needs the ids of all members in its message. The
 # first message has up to FIRST_IDS_MAX of them, as many as version 0.4 could send, and later
-# messages up to LATER_IDS_MAX. A larger chord has NO_IDS instead. An older worker then waits for
-# that task, which does not exist, until a newer worker gets the message.
+# messages up to LATER_IDS_MAX. A larger chord has NO_IDS instead. It names a task that does not
+# exist, so an older worker keeps retrying until a newer worker gets the message.
 FIRST_IDS_MAX, LATER_IDS_MAX = 20_000, 100
 NO_IDS = [[["headway-chord", None], None]]
 
@@ -60,11 +66,11 @@ class Progress:
     epoch: str  # the epoch of the chord bus
     last_id: int  # the last id of the chord bus when the chord began or was last copied
     after: str  # the position from which the chord's record is read
-    began_ms: int = 0
-    watched: list[Any] = dataclasses.field(default_factory=list)
+    began_ms: int = 0  # as in Record
+    watched: list[Any] = dataclasses.field(default_factory=list)  # the last few missing members
     is_large: bool = False  # too large to be copied
-    # Identifies this message in a claim. A run that is repeated sends a second successor, and only
-    # one of the two may start the callback.
+    # Identifies this message in a claim. If a message is delivered twice, each run sends a next
+    # unlock message, and only one of those two may start the callback.
     nonce: str = ""
 
     def to_json(self) -> Json:
@@ -75,22 +81,23 @@ class Progress:
 class Idleness:
     """The argument `idleness`, which tracks how long a chord has made no progress.
 
-    It is separate from `progress`, in which version 0.5 refuses new members. That version passes
-    this argument on unchanged.
+    It is separate from `progress`, because version 0.5 fails on an unknown field there. That
+    version passes this argument on unchanged.
     """
 
     since: float = 0  # the time of the last progress, in seconds since 1970
     missing: list[Any] | None = None  # the number of missing members, and the last of them
     n_unwatched: int = 0  # the number of missing members that are not in Progress.watched
     counted_at: float = 0  # when the whole chord was last read to count them
-    sample: list[Any] | None = None  # a few members without a part
-    # The member for which awaited.ID was last published, and Progress.last_id at that time.
+    sample: list[Any] | None = None  # a few members without a part, for _has_silent_members()
+    # The member for which awaited.ID (see _waking.py) was last published, and Progress.last_id at
+    # that time. The event is thus published again when the record has been copied.
     announced: list[Any] | None = None
     has_warned: bool = False
 
     @classmethod
     def from_json(cls, members: Json) -> Idleness:
-        """Ignores the members that a later version may add."""
+        """Ignores the fields that a later version may add."""
         return cls(**{name: members[name] for name in members.keys() & vars(cls()).keys()})
 
     def count_seconds(self) -> float:
@@ -152,7 +159,8 @@ def _list_serializers(app: Any, signature: Any) -> Iterator[str | None]:
 def _choose_serializer(app: Any, callback: Any, kwargs: Json) -> str:
     """Returns the serializer of `callback`, whose arguments the unlock message has to carry.
 
-    The default stays if that serializer cannot encode the message: YAML refuses a signature.
+    Returns the default serializer if that of `callback` cannot encode the message. YAML, for
+    example, refuses a signature.
     """
     default: str = app.tasks[UNLOCK_TASK].serializer
     names = dict.fromkeys(filter(None, _list_serializers(app, callback)))
@@ -176,7 +184,8 @@ def send(
 ) -> None:
     """Sends the first unlock task of a chord.
 
-    Without `progress`, the message has only the arguments of Celery's own task.
+    `progress` is None if the chord bus is unusable. The message then has only the arguments of
+    Celery's own task, and cannot fall back to NO_IDS if it is too large.
     """
     app = backend.app
     task = app.tasks.get(callback.task)
@@ -224,6 +233,7 @@ class _Run:
     def _find_intact_bus(self) -> Json | None:
         """Returns the description of the chord bus, or None if it may have lost chord events."""
         bus, progress = self.chord.buses.find(bus_path(self.chord.bus)), self.progress
+        # In an empty bus, firstEventId is 0.
         if (
             bus is None
             or bus["epoch"] != progress.epoch
@@ -248,7 +258,7 @@ class _Run:
         """Copies a slow chord to the end of the bus, so that newer events do not push it out.
 
         `bus` must have been described before `record` was read, so that reading from its last id
-        misses no event.
+        misses no event. A claimed chord is not copied, because the copy would lack the claims.
         """
         progress = self.progress
         progress.is_large = record.count_bytes() > bus["keepBytes"] // COPIED_SHARE
@@ -307,7 +317,10 @@ class _Run:
         """Claims the chord, and runs `action` unless another unlock message has claimed it first.
 
         If the worker dies before it has written "done", the same message is delivered again and
-        repeats `action`, without publishing any task twice.
+        repeats `action`. Idempotency keys then keep its tasks from being published twice, provided
+        that the new worker has the same principal and headwayd still remembers the keys.
+
+        If no claim can be read back, `action` runs too, because otherwise the chord would not end.
         """
         chord, progress = self.chord, self.progress
         chord.buses.ensure_optional(chord.bus, is_fresh=record.header is None)
@@ -338,7 +351,8 @@ class _Run:
     def _call_back(self, record: Record) -> None:
         """Sends the callback with the results of the members, or fails the chord.
 
-        As on Redis, a member of the chord is the parent of the callback.
+        As on Redis, a member of the chord is the parent of the callback. It is the last member in
+        the header, or the unlock task itself if the chord is empty.
         """
         shape = record.get_shape()
         parent = {**vars(self.task.request), "id": [self.task.request.id, *flatten(shape)][-1]}
@@ -389,6 +403,11 @@ class _Run:
         return any(chord.find_result(task_id, progress.began_ms) for task_id in idleness.sample)
 
     def _plan_sleep(self, waker: Waker) -> Sleep | None:
+        """Returns how the next unlock message sleeps, or None if it has to poll.
+
+        It polls if the chord has an explicit `interval` or recent progress, or if it might not be
+        woken. After SLEEP_MAX seconds without progress, it sleeps even with silent members.
+        """
         seconds = self.idleness.count_seconds()
         if self.kwargs.get("interval") or seconds < self.task.default_retry_delay:
             return None
@@ -429,12 +448,14 @@ class _Run:
                 chord.buses.publish(chord.bus, to_awaited_topic(member), sleep.key)
         if sleep.has_begun:
             retry.when = round(sleep.seconds, 1)  # for the log of the worker
+            # The member may have ended before the message was scheduled, and so have woken nothing.
             if not chord.drop_ended([member], progress.after, progress.began_ms):
                 waker.wake(sleep.key)
         return retry
 
 
 def _may_pass(error: Exception) -> bool:
+    """Returns whether `error` is temporary, so that the unlock message should be requeued."""
     return isinstance(error, (OperationalError, Reject)) or (
         isinstance(error, Error) and is_temporary(error)
     )
@@ -443,7 +464,8 @@ def _may_pass(error: Exception) -> bool:
 def _adopt(backend: Any, group_id: str, ids: list[Any]) -> Progress | None:
     """Records a chord that is not on the chord bus yet. Returns None if the bus is unusable.
 
-    Such a chord comes from a publisher that is older, or that could not use the bus.
+    Such a chord comes from a publisher that is older, or that could not use the bus. Its
+    record is read from the start of the bus, because members may have published parts already.
     """
     buses = backend.buses
     if (bus := buses.ensure_optional(buses.chords, is_fresh=True)) is not None:
@@ -478,6 +500,7 @@ def _unlock(
             and error.code == "not_authorized"
             and kwargs["result"] != NO_IDS
         ):
+            # using_optional() turns the error into a warning, and Celery's own task takes over.
             with backend.buses.using_optional(backend.buses.chords):
                 raise
             return stock(group_id, callback, **kwargs)
@@ -513,7 +536,7 @@ def install(app: Any, backend_class: type) -> None:
         except Exception as error:
             if not _may_pass(error):
                 raise
-            time.sleep(task.default_retry_delay)
+            time.sleep(task.default_retry_delay)  # a requeued message is delivered again at once
             raise Reject(error, requeue=True) from error
 
     task.run, task.is_for_headway, task.acks_late, task.reject_on_worker_lost = (

@@ -35,6 +35,7 @@ def to_compressed(payload: str | bytes) -> Json:
 def to_payload(data: Any) -> str | bytes:
     if isinstance(data, str):
         return base64.b64decode(data)
+    # A state always has the member "result", which tells it from the output of to_compressed().
     return (
         zlib.decompress(base64.b64decode(data["zlib"]))
         if "zlib" in data and "result" not in data

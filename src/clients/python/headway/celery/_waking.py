@@ -6,11 +6,11 @@ message is to advance that key, which makes the scheduled event due now. A membe
 part and then advances the key, whereas the unlock task first schedules the message and then checks
 for the part. However they interleave, one of them therefore finds what the other has written.
 
-_relay.py wakes the chords of members that cannot do so themselves. It uses these topics of the
+_relay.py wakes the chords of members that cannot do so themselves. Waking uses these topics of the
 chord bus:
 
-    awaited.ID   the key of the message that waits for this task
-    wake         a key that the workers are to advance
+    awaited.ID   the key of the message that waits for this task; request_wake() reads it
+    wake         a key that the relays are to advance
     waker.NAME   a Waker of this name exists, and wakes all its messages now
 """
 from __future__ import annotations

@@ -66,6 +66,7 @@ class Window:
         self.rivals.pop(rival, None)
 
     def _count_share(self, rival: Rival) -> float:
+        """Returns how many further slots `rival` may have. Equal shares are rounded up."""
         return (self.size + len(self.rivals) - 1) / len(self.rivals) - self.held.get(rival, 0)
 
     def _find_next(self) -> Rival | None:
