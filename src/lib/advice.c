@@ -31,7 +31,8 @@ static void G_GNUC_PRINTF (2, 3) advise (HwLink *link, const char *format, ...)
 
 /* Whether headwayd has kept the earlier schedule of a recurring event, instead of the start time
  * that @call asked for. @due_ms is the next occurrence. A start time in the past counts as applied
- * if @due_ms is a whole number of intervals after it. */
+ * if @due_ms is a whole number of intervals after it. The times may differ by 1 ms, because `at_ms`
+ * is rounded down and the time that was sent is rounded up. */
 static gboolean
 has_kept_its_time (const HwCall *call, guint64 due_ms)
 {

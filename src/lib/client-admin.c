@@ -69,8 +69,8 @@ read_tokens (const char *body)
 typedef struct
 {
   const char *name;
-  const char *in;
-  const char *out;
+  const char *in;  /* the D-Bus type of the arguments */
+  const char *out; /* the D-Bus signature of the results; "v" if `name` is a property */
   const char *http_method;
   const char *path;       /* NAME_IN_PATH stands for the first argument */
   const char *members[4]; /* the HTTP name of each argument; NULL if it is in the path */

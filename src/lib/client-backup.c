@@ -49,8 +49,8 @@ fail_to_write (const char *cause, GError **error)
   return FALSE;
 }
 
-/* Copies @body to @fd and syncs it. The length needs no check here, because libsoup reports a body
- * that is shorter than its Content-Length as an error. */
+/* Copies @body to @fd and syncs it, unless @fd cannot be synced (EINVAL). The length needs no check
+ * here, because libsoup reports a body that is shorter than its Content-Length as an error. */
 static gboolean
 copy_body (GInputStream *body, int fd, GCancellable *cancellable, GError **error)
 {
@@ -68,6 +68,8 @@ copy_body (GInputStream *body, int fd, GCancellable *cancellable, GError **error
          (fsync (fd) == 0 || errno == EINVAL || fail_to_write (g_strerror (errno), error));
 }
 
+/* Writes the response to @fd if it is a backup. Its content type is checked, so that a 200 response
+ * from another server is not saved as one. */
 static gboolean
 receive (const HwWebModule *module,
          HwPump *pump,
@@ -101,6 +103,8 @@ receive (const HwWebModule *module,
   return FALSE;
 }
 
+/* The request has a cancellable of its own, which is always cancelled at the end. If the response
+ * has not arrived by then, this aborts the request and keeps keep_result() from being called. */
 static gboolean
 back_up_over_http (HwLink *link, int fd, GCancellable *cancellable, GError **error)
 {

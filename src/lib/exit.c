@@ -11,9 +11,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-/* After Ctrl-C, each further wait still gets this long. Launchers such as timeout(1) repeat the
- * signal that has begun the exit, and that must not lose the events that are about to be
- * confirmed. */
+/* After Ctrl-C, a final flush goes on waiting for this long, as does each of the three phases of
+ * hw_exit_run_hooks(). A launcher such as timeout(1) may repeat the SIGINT that made the program
+ * exit, and giving up at once would then lose events that are about to be confirmed. */
 #define GRACE_US (500 * G_TIME_SPAN_MILLISECOND)
 /* How often a waiting thread checks for SIGINT. It has to poll, because any thread may get the
  * signal. */
@@ -31,10 +31,14 @@ static GHashTable *hooks;    /* owned, nullable: data -> Hook (owned) */
 /* The application's action for SIGINT, while ours replaces it. */
 static struct sigaction host_action;
 static int is_holding, is_interrupted; /* atomic */
-/* Atomic: remembers Ctrl-C, because an exit may run the hooks several times. */
+/* Atomic: Ctrl-C has interrupted hw_exit_run_hooks(). It stays set, so that one Ctrl-C also
+ * shortens the later runs. Python, for example, runs the hooks twice when it exits. */
 static int is_exit_interrupted;
-static _Thread_local gint64 grace_end_us; /* 0: this wait has not seen the signal yet */
+/* When GRACE_US is over for this thread; 0 until the thread notices the signal. Setting it to 0
+ * grants a new grace period. */
+static _Thread_local gint64 grace_end_us;
 
+/* The child forgets the hooks without freeing them, because the parent sends what is buffered. */
 static void
 after_fork_in_child (void)
 {
@@ -133,6 +137,7 @@ run_each_hook (gboolean is_early)
     }
 }
 
+/* Waits for the application's log handlers, and writes the remaining messages without them. */
 static void
 wait_for_handlers (void)
 {

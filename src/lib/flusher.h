@@ -9,8 +9,9 @@ G_BEGIN_DECLS
  * HwFlusher:
  *
  * A thread that keeps a pump going while the application neither calls the library nor runs a main
- * loop. It polls instead of waiting for the pump's descriptors: that way it never holds the lock
- * when the application comes back, and does not compete with it for every answer during a burst.
+ * loop. It polls instead of waiting for the pump's descriptors. That way it sleeps without the
+ * pump's lock, which the next call of the application needs, and does not compete with the
+ * application for every answer during a burst.
  */
 typedef struct _HwFlusher HwFlusher;
 

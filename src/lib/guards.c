@@ -18,7 +18,7 @@ struct _HwGuard
   GThread *thread; /* atomic */
   const char *bus; /* borrowed */
   char **patterns; /* borrowed, nullable */
-  int generation;
+  int generation;  /* see hw_process_get_generation() */
   gboolean is_strict;
   gboolean is_required;
   gboolean is_supported;   /* atomic */
@@ -156,6 +156,7 @@ hw_guard_add_worker (HwGuard *self)
       !is_current (self->generation))
     return;
   locker = g_mutex_locker_new (&lock);
+  /* If the handler has ended, hw_guard_free() has emptied `workers`, and a new entry would leak. */
   if (g_slist_find (guards, self) == NULL)
     return;
   if (!g_queue_remove (&self->workers, thread))
@@ -201,6 +202,8 @@ hw_guards_relate (HwLink *link, gboolean is_blocking)
       if (!is_of (guard, link) ||
           (!is_home && g_queue_find (&guard->workers, g_thread_self ()) == NULL))
         continue;
+      /* An asynchronous call from the callback counts, because the application may answer the
+       * request only when that call has finished. */
       if (!blocks && !is_in_callback)
         continue;
       relation.blocks_required |= guard->is_required && is_in_callback && blocks;
@@ -226,6 +229,8 @@ hw_guards_is_request_for (GDBusMethodInvocation *invocation,
          (!needs_overlap || g_variant_lookup (context, "overlaps", "b", NULL));
 }
 
+/* Whether headwayd will let the publish of this request skip the handler once an earlier request
+ * has used half its time (decision 225). */
 static gboolean
 may_skip (GDBusMethodInvocation *invocation)
 {
@@ -280,6 +285,8 @@ hw_guards_waive (HwLink *link, const char *key)
     {
       HwGuard *guard = at->data;
 
+      /* A publish may skip a handler only during a request: one that is open now, or else one that
+       * was open when the publish reached headwayd. */
       guard->waive (guard->handler, key, !has_open);
     }
 }

@@ -34,7 +34,8 @@ void hw_report_bypass_handlers (gboolean bypasses);
  * handler may need a lock that the caller holds. Returns: FALSE if the deadline has passed. */
 gboolean hw_report_wait (gint64 deadline_us);
 /* Waits briefly for the reports to be logged, if the calling thread has used hw_report() since it
- * last called this function. */
+ * last called this function. Otherwise a program that ends with _exit() after a call would lose the
+ * reports of that call. */
 void hw_report_wait_for_own (void);
 /* Gives the reports that are left to the default writer. */
 void hw_report_write_remaining (void);

@@ -26,7 +26,7 @@ typedef struct
   gint64 failed_us;    /* when the first of those failures happened; 0: none */
   gint64 throttled_us; /* like `failed_us`, for rate limits, which have their own deadline */
   GSource *timer;      /* owned; NULL unless an attempt is waiting */
-  HwRemote watch;
+  HwRemote watch;      /* for hw_retry_watch_daemon() */
 } HwRetry;
 
 /* Counts a failure. Returns: the milliseconds until the next attempt, or -1 to give up. */

@@ -64,6 +64,7 @@ struct _HwShortcut
   Route *route;       /* of `first` */
   gint64 deadline_us; /* of `first` */
   GSource *alarm;     /* owned: fires at that deadline, or earlier */
+  /* advance() is concluding calls. Each of them may start the next, which advance() then sends. */
   gboolean is_advancing;
 };
 
@@ -116,6 +117,7 @@ send_some (Route *self)
 
   if (n < 0)
     return errno == EAGAIN || errno == EINTR;
+  /* The single line of a blocking publish is not tracked; see traffic.h. */
   if (self->calls.length > 1 || oldest == NULL || !oldest->is_blocking)
     hw_traffic_add_lines (self->connection, self);
   return g_string_erase (self->unsent, 0, n)->len > 0;
@@ -169,6 +171,8 @@ take_answer (Route *self, const char *answer, gsize length)
   g_autofree char *json = g_strndup (answer, length);
   HwCall *call;
 
+  /* headwayd is closing the socket and has not published the unanswered lines, so none of them is
+   * in doubt. */
   if (g_str_has_prefix (json, "{\"end\":"))
     {
       close_route (self, NULL);
@@ -541,6 +545,7 @@ hw_shortcut_end (HwShortcut *self, HwCall *call)
     }
   if (call == self->first)
     self->first = NULL;
+  /* Only a call that has succeeded through the message bus counts towards opening the socket. */
   if (call->result == NULL || call->line.id > 0 || self->route == NULL)
     return;
   self->route->n_calls_left -= MIN (self->route->n_calls_left, 1);

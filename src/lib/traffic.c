@@ -6,12 +6,12 @@
 /* The state for one connection, which owns it. */
 typedef struct
 {
-  guint32 sent_serial;
-  guint32 arrived_serial;
+  guint32 sent_serial;    /* of the latest message that a line must not overtake */
+  guint32 arrived_serial; /* of the latest call that headwayd has answered */
   /* nullable: the socket that has unanswered lines after which no D-Bus call was sent; a pointer to
    * this struct if several sockets have such lines */
   gconstpointer socket;
-  guint n_writes;
+  guint n_writes;   /* counts hw_traffic_add_lines(), to reveal a write while a call is sent */
   guint n_requests; /* the process-wide `n_requests` at the last call on this connection */
 } Traffic;
 
@@ -66,10 +66,11 @@ hw_traffic_add_sent (GDBusConnection *connection)
   g_mutex_unlock (&lock);
 }
 
-/* Once this call is answered, the lines that were written before it have arrived too, so they need
- * no further tracking. That matters because their own thread may not read their answers for a long
- * time. The call likewise stands in for earlier requests on other connections. If it stands in for
- * either, it is tracked even if it is a blocking publish. */
+/* headwayd reads the sockets of a connection before each of its calls. So once this call is
+ * answered, the lines that were written before it have arrived too, and they need no further
+ * tracking. That matters because their own thread may not read their answers for a long time. The
+ * call likewise stands in for earlier calls on other connections that are not publishes. If it
+ * stands in for either, it is tracked even if it is a blocking publish. */
 void
 hw_traffic_add_call (GDBusConnection *connection,
                      gboolean is_publish,

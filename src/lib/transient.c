@@ -14,7 +14,7 @@ typedef struct
 {
   char *bus;           /* owned */
   HeadwayEvent *event; /* owned: the latest retained event of the topic */
-  gboolean is_due;
+  gboolean is_due;     /* it has to be published again */
 } Value;
 
 struct _HwTransients
@@ -26,8 +26,10 @@ struct _HwTransients
   HwRemote watch;
   HwCall *call; /* owned, nullable */
 
-  char *presence;      /* owned: its name; NULL over D-Bus */
-  GCancellable *gate;  /* owned, nullable: cancelled once the first poll has ended */
+  char *presence; /* owned: its name; NULL over D-Bus */
+  /* owned, nullable: cancelled once the first poll has ended. Publishes wait for that, because the
+   * poll creates the presence that they name. */
+  GCancellable *gate;
   HwCall *poll;        /* owned, nullable */
   gint64 polled_us;    /* when the last poll began */
   gboolean is_refused; /* the last poll has failed with a lasting error */
@@ -181,6 +183,8 @@ on_polled (HwCall *call, gpointer user_data)
   g_cancellable_cancel (self->gate);
 }
 
+/* After a failure, the poll asks for an answer at once. If the presence still exists, headwayd
+ * would otherwise hold the poll, and the values would be published again only after it. */
 static gboolean
 start_poll (gpointer user_data)
 {

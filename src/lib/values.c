@@ -16,7 +16,7 @@ typedef struct
 struct _HwValueTracker
 {
   GHashTable *values; /* owned: topic -> Value */
-  guint reset;
+  guint reset;        /* counts the resets, in each of which headwayd sends all values again */
   gboolean is_resetting;
 };
 

@@ -23,8 +23,8 @@ void hw_value_tracker_update (HwValueTracker *self, HeadwayEvent *event);
 /* Whether headwayd is sending all values again. */
 gboolean hw_value_tracker_is_resetting (HwValueTracker *self);
 /* If the first of @events is the notice that headwayd has sent all values again, this puts a
- * retained `null` before it for each value that is gone. These events get @id, because the id of
- * the real removal was lost in the gap. */
+ * retained `null` before it for each value that is gone. The id of the real removal was lost in the
+ * gap, so these events get @id, or the position of the notice if that is later, and at least 1. */
 void hw_value_tracker_insert_removals (HwValueTracker *self, GQueue *events, guint64 id);
 
 G_END_DECLS
