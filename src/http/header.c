@@ -3,6 +3,8 @@
 
 #include "http/header.h"
 
+#include "base/names.h"
+
 #include <string.h>
 
 #define CACHED_BYTES_MAX 512
@@ -10,8 +12,7 @@
 struct _HwHttpHeaderCache
 {
   HwHttpHeader header;
-  gsize length;
-  char block[];
+  char pattern[]; /* the block without the values of key and length */
 };
 
 gsize
@@ -249,6 +250,7 @@ hw_http_header_parse (HwHttpHeader *self, const char *block, gsize length)
     read_target (self, target);
   if (self->query != NULL || !g_str_equal (self->method, "POST"))
     self->block = g_strndup (block, length);
+  self->key = g_strdup (soup_message_headers_get_list (self->fields, "Idempotency-Key"));
   self->has_several_hosts = (repeated & 1U << FIELD_HOST) != 0;
   return read_framing (self);
 }
@@ -262,11 +264,12 @@ hw_http_header_clear (HwHttpHeader *self)
   g_clear_pointer (&self->path, g_free);
   g_clear_pointer (&self->query, g_free);
   g_clear_pointer (&self->block, g_free);
+  g_clear_pointer (&self->key, g_free);
 }
 
-/* Nobody changes `fields`, so they are shared. */
+/* Nobody changes `fields`, so they are shared. @key: (nullable): replaces that of @self. */
 static HwHttpHeader
-copy_header (const HwHttpHeader *self)
+copy_header (const HwHttpHeader *self, const char *block, gsize length, const char *key)
 {
   HwHttpHeader copy = *self;
 
@@ -275,8 +278,30 @@ copy_header (const HwHttpHeader *self)
   copy.authority = g_strdup (self->authority);
   copy.path = g_strdup (self->path);
   copy.query = g_strdup (self->query);
-  copy.block = g_strdup (self->block);
+  copy.block = self->block != NULL ? g_strndup (block, length) : NULL;
+  copy.key = g_strdup (key);
   return copy;
+}
+
+/* Removes the first word of the field @name, which ends in a colon, from the header block @text.
+ * A word has only the characters of a quoted key, which libsoup would leave as they are.
+ * Returns: (transfer full) (nullable): that word; NULL if there is no such field. */
+static char *
+cut_value (char *text, const char *name)
+{
+  for (char *at = strchr (text, '\n'); at != NULL; at = strchr (at, '\n'))
+    {
+      char *value, *rest;
+
+      if (g_ascii_strncasecmp (++at, name, strlen (name)) != 0)
+        continue;
+      at += strlen (name) + strspn (at + strlen (name), " \t");
+      rest = at + strspn (at, HW_KEY_CHARACTERS "\"");
+      value = g_strndup (at, (gsize) (rest - at));
+      memmove (at, rest, strlen (rest) + 1);
+      return value;
+    }
+  return NULL;
 }
 
 guint
@@ -285,21 +310,28 @@ hw_http_header_parse_cached (HwHttpHeader *self,
                              gsize length,
                              HwHttpHeaderCache **cache)
 {
+  /* A NUL cuts the pattern short of its empty line, so such a block never matches. */
+  g_autofree char *pattern = g_strndup (block, length <= CACHED_BYTES_MAX ? length : 0);
+  g_autofree char *key = cut_value (pattern, "Idempotency-Key:");
+  g_autofree char *digits = cut_value (pattern, "Content-Length:");
   guint status;
 
-  if (*cache != NULL && (*cache)->length == length && memcmp ((*cache)->block, block, length) == 0)
+  if (*cache != NULL && strcmp ((*cache)->pattern, pattern) == 0 &&
+      (digits == NULL || parse_length (digits, &(*cache)->header.body_length)))
     {
-      *self = copy_header (&(*cache)->header);
+      *self = copy_header (&(*cache)->header, block, length, key);
       return 0;
     }
   g_clear_pointer (cache, hw_http_header_cache_free);
   status = hw_http_header_parse (self, block, length);
-  /* The many connections that subscribe keep nothing. */
-  if (status != 0 || length > CACHED_BYTES_MAX || !g_str_equal (self->method, "POST"))
+  /* The many connections that subscribe keep nothing. A key of several words or fields has left a
+   * part of itself in the pattern. */
+  if (status != 0 || length > CACHED_BYTES_MAX || !g_str_equal (self->method, "POST") ||
+      g_strcmp0 (self->key, key) != 0)
     return status;
-  *cache = g_malloc (sizeof **cache + length);
-  **cache = (HwHttpHeaderCache){ copy_header (self), length };
-  memcpy ((*cache)->block, block, length);
+  *cache = g_malloc (sizeof **cache + strlen (pattern) + 1);
+  (*cache)->header = copy_header (self, block, length, NULL);
+  memcpy ((*cache)->pattern, pattern, strlen (pattern) + 1);
   return 0;
 }
 

@@ -22,6 +22,7 @@ typedef struct
   char *path;                 /* owned, nullable: still escaped; NULL if the target has none */
   char *query;                /* owned, nullable: still escaped */
   char *block;                /* owned, nullable: all lines, except for a POST without a query */
+  char *key;                  /* owned, nullable: the value of Idempotency-Key */
   gboolean has_several_hosts; /* `fields` has the first of them */
   gboolean is_old;            /* HTTP/1.0 */
   gboolean is_chunked;
@@ -42,10 +43,13 @@ gsize hw_http_find_block (const char *text, gsize length);
 guint hw_http_header_parse (HwHttpHeader *self, const char *block, gsize length);
 void hw_http_header_clear (HwHttpHeader *self);
 
-/* The previous request of a connection. A worker sends the same header block for each job. */
+/* The previous request of a connection. A worker sends the same header block for each job, and the
+ * blocks of a publisher differ only in the values of Idempotency-Key and Content-Length. */
 typedef struct _HwHttpHeaderCache HwHttpHeaderCache;
 
-/* Like hw_http_header_parse(). @cache: (inout) (nullable): keeps at most a small block. */
+/* Like hw_http_header_parse(). `fields` may be shared with an earlier request, so take the key from
+ * `key` and the length from `body_length`. @cache: (inout) (nullable): keeps at most a small block.
+ */
 guint hw_http_header_parse_cached (HwHttpHeader *self,
                                    const char *block,
                                    gsize length,

@@ -232,7 +232,7 @@ add_event (HwHttpRequest *request, const HwJson *json, HwInstant now)
 static gboolean
 take_key (HwHttpRequest *request, HwBatch *batch)
 {
-  const char *key = hw_http_request_get_header (request, KEY_HEADER);
+  const char *key = request->header.key;
   gsize length = key != NULL ? strlen (key) : 0;
   /* The IETF draft defines the value as a quoted string, but most clients send it bare. */
   gboolean is_quoted = length >= 2 && key[0] == '"' && key[length - 1] == '"';
@@ -465,7 +465,7 @@ hw_http_publish_handle (HwHttpRequest *request)
                                    "seed=1 requires a JSON array and cannot be used with NDJSON");
       return;
     }
-  if (is_ndjson && hw_http_request_get_header (request, KEY_HEADER) != NULL)
+  if (is_ndjson && request->header.key != NULL)
     {
       hw_http_request_answer_text (
         request, 400, "invalid_option",

@@ -228,6 +228,89 @@ test_only_the_same_block_is_reused (void)
     hw_http_header_clear (&headers[i]);
 }
 
+#define KEYED(lines) "POST /a?q HTTP/1.1\r\nHost: h\r\n" lines "\r\n"
+
+static const char *const keyed_blocks[] = {
+  KEYED ("Idempotency-Key: a\r\nContent-Length: 1\r\n"),
+  KEYED ("Idempotency-Key: \"b-c\"\r\nContent-Length: 20\r\n"),
+  KEYED ("Idempotency-Key: \r\nContent-Length: 007\r\n"),
+  KEYED ("Idempotency-Key: \xff\r\nContent-Length: 0\r\n"),
+  KEYED ("Idempotency-Key: a\r\nContent-Length: \r\n"),
+  KEYED ("Idempotency-Key: a\r\nContent-Length: +1\r\n"),
+  KEYED ("Idempotency-Key: a\r\nContent-Length: 1,1\r\n"),
+  KEYED ("Idempotency-Key: a\r\nContent-Length: 1 2\r\n"),
+  KEYED ("Idempotency-Key: a\r\nContent-Length: 1234567890123456789\r\n"),
+  KEYED ("Idempotency-Key: a\r\nContent-Length: 1\r\nContent-Length: 1\r\n"),
+  KEYED ("Idempotency-Key: a\r\nContent-Length: 1\r\nTransfer-Encoding: chunked\r\n"),
+  KEYED ("Idempotency-Key: a b\r\nContent-Length: 1\r\n"),
+  KEYED ("Idempotency-Key: c b\r\nContent-Length: 1\r\n"),
+  KEYED ("Idempotency-Key: a\rb\r\nContent-Length: 1\r\n"),
+  KEYED ("Idempotency-Key: a \r\nContent-Length: 1 \r\n"),
+  KEYED ("Idempotency-Key:  b\r\nContent-Length:  2\r\n"),
+  KEYED ("Idempotency-Key: a\r\nIdempotency-Key: b\r\n"),
+  KEYED ("Idempotency-Key: c\r\nIdempotency-Key: b\r\n"),
+  KEYED ("Idempotency-Key: \r\nIdempotency-Key: b\r\n"),
+  KEYED ("idempotency-key:a\ncontent-length:1\n"),
+  KEYED ("idempotency-key:b\ncontent-length:2\n"),
+  KEYED ("Idempotency-Key: a\r\nTransfer-Encoding: chunked\r\n"),
+  KEYED ("Idempotency-Key: b\r\nTransfer-Encoding: chunked\r\n"),
+  KEYED ("Idempotency-Key: a\r\nContent-Length: 1\r\nAuthorization: Bearer x\r\n"),
+  KEYED ("Idempotency-Key: a\r\nContent-Length: 1\r\nAuthorization: Bearer y\r\n"),
+  KEYED ("Content-Length: 3\r\n"),
+  KEYED (""),
+};
+
+static void
+test_key_and_length_may_differ (void)
+{
+  HwHttpHeaderCache *cache = NULL;
+  g_auto (HwHttpHeader) first = { 0 }, second = { 0 };
+  g_autofree char *field = NULL;
+
+  hw_http_header_parse_cached (&first, keyed_blocks[0], strlen (keyed_blocks[0]), &cache);
+  hw_http_header_parse_cached (&second, keyed_blocks[1], strlen (keyed_blocks[1]), &cache);
+  hw_http_header_cache_free (cache);
+  g_assert_true (second.fields == first.fields);
+  g_assert_cmpstr (first.key, ==, "a");
+  g_assert_cmpuint (first.body_length, ==, 1);
+  g_assert_cmpstr (second.key, ==, "\"b-c\"");
+  g_assert_cmpuint (second.body_length, ==, 20);
+  field = hw_http_header_dup_field (&second, "Idempotency-Key");
+  g_assert_cmpstr (field, ==, second.key);
+}
+
+static void
+assert_cache_changes_nothing (const char *earlier, const char *block, gsize length)
+{
+  g_auto (HwHttpHeader) first = { 0 }, cached = { 0 }, fresh = { 0 };
+  HwHttpHeaderCache *cache = NULL;
+
+  hw_http_header_parse_cached (&first, earlier, strlen (earlier), &cache);
+  g_assert_cmpuint (hw_http_header_parse_cached (&cached, block, length, &cache), ==,
+                    hw_http_header_parse (&fresh, block, length));
+  g_clear_pointer (&cache, hw_http_header_cache_free);
+  g_assert_cmpstr (cached.key, ==, fresh.key);
+  g_assert_cmpstr (cached.block, ==, fresh.block);
+  g_assert_cmpuint (cached.body_length, ==, fresh.body_length);
+  g_assert_cmpint (cached.is_chunked, ==, fresh.is_chunked);
+  if (fresh.fields != NULL)
+    g_assert_cmpstr (soup_message_headers_get_list (cached.fields, "Authorization"), ==,
+                     soup_message_headers_get_list (fresh.fields, "Authorization"));
+}
+
+static void
+test_the_cache_changes_no_result (void)
+{
+  static const char nul[] = KEYED ("Idempotency-Key: a\0b\r\nContent-Length: 1\r\n");
+
+  for (gsize i = 0; i < G_N_ELEMENTS (keyed_blocks); i++)
+    {
+      for (gsize j = 0; j < G_N_ELEMENTS (keyed_blocks); j++)
+        assert_cache_changes_nothing (keyed_blocks[i], keyed_blocks[j], strlen (keyed_blocks[j]));
+      assert_cache_changes_nothing (keyed_blocks[i], nul, sizeof nul - 1);
+    }
+}
+
 int
 main (int argc, char **argv)
 {
@@ -245,5 +328,7 @@ main (int argc, char **argv)
   g_test_add_func ("/http/header/only-the-same-block-is-reused",
                    test_only_the_same_block_is_reused);
   g_test_add_func ("/http/header/phrases", test_phrases);
+  g_test_add_func ("/http/header/key-and-length-may-differ", test_key_and_length_may_differ);
+  g_test_add_func ("/http/header/the-cache-changes-no-result", test_the_cache_changes_no_result);
   return g_test_run ();
 }
