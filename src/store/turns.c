@@ -104,6 +104,8 @@ ensure_line (Bus *bus, HwPrincipal *principal)
 static HwPrincipal *
 get_principal (const HwLog *log, const HwBatch *batch)
 {
+  if (batch->queued_as != NULL)
+    return batch->queued_as;
   return batch->schedule.is_due ? log->system : hw_batch_get_principal (batch);
 }
 

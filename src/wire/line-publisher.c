@@ -12,7 +12,12 @@
 /* A flight is a group of lines that are published together. take_flight() cuts and decodes some
  * lines, and publish() hands their events to the engine as one batch. settle() answers the flights
  * that have landed, oldest first. A batch that waits for ids or for a handler leaves its flight
- * pending. Further flights start meanwhile, until the window is full. */
+ * pending. Further flights start meanwhile, until the window is full.
+ *
+ * With HW_REFUSAL_ENDS, no line may be published behind a refused one, so one flight of many lines
+ * is under way at a time. A line with a key needs a flight of its own, though, which would cost it
+ * a whole sync of the disk. Such lines are therefore pipelined while the local store has those
+ * before them: it keeps their order, and skips the rest once it has refused one. */
 
 /* Bounds of the lines under way, and of their cost, which a single event may exceed. */
 #define WINDOW (4 * HW_DISPATCH_EVENTS)
@@ -23,6 +28,12 @@
 #define DURABLE_FLIGHT 1024
 /* A flight takes no further event beyond this cost. */
 #define FLIGHT_BYTES (WINDOW_BYTES / 4)
+/* Pipelining ends this many lines after the last key, because larger flights cost less. */
+#define PIPELINED_AFTER_KEY 64
+/* The memory of a pipelined line beside its cost, and the most that the lines of one account take.
+ * That is a small part of what may wait for the store, which would otherwise refuse publishes. */
+#define PIPELINED_LINE_BYTES 768
+#define PIPELINED_BYTES_MAX  (4 * 1024 * 1024)
 /* A flight takes at most this fraction of a bus that refuses events when it is full. */
 #define FLIGHTS_PER_QUEUE 16
 /* A flight leaves half of the burst of its user to calls for at most so long. */
@@ -83,16 +94,19 @@ struct _HwLinePublisher
   guint n_lines;  /* of all flights */
   guint64 cost;   /* of all flights */
 
-  GError *store_error; /* owned, nullable: has refused a line, with HW_REFUSAL_CALLS */
+  GError *store_error; /* owned, nullable: has refused a line, so those behind it are skipped */
   guint64 last_line;   /* see hw_line_publisher_get_last_line() */
+
+  guint64 pipelined_until; /* the number of the last line that may be pipelined */
+  HwPrincipal *queued_as;  /* owned, nullable: of the first line in the pipeline; see HwBatch */
 
   Flight *held; /* borrowed, nullable: waits for the bus, the rates or room before handlers */
   HwBatch *held_batch; /* owned, nullable: events of `held` */
   guint held_lines;    /* lines of `held` that have started already, each in its own batch */
   guint held_events;   /* events of those lines */
   gint64 due_us;       /* when `held` tries again */
-  HwClaim held_cost;
-  guint64 yield_ns; /* for hw_engine_get_yield_us() */
+  HwClaim held_cost;   /* for `held`, or for the pipelined lines */
+  guint64 yield_ns;    /* for hw_engine_get_yield_us() */
 
   gboolean has_bus;   /* the bus was open once */
   gboolean keeps_bus; /* from expiring */
@@ -161,6 +175,7 @@ publisher_unref (HwLinePublisher *self)
     flight_free (g_queue_pop_head_link (&self->flights)->data);
   hw_line_buffer_clear (&self->input);
   g_clear_pointer (&self->principal, hw_principal_unref);
+  g_clear_pointer (&self->queued_as, hw_principal_unref);
   g_clear_error (&self->store_error);
   g_free (self->client);
   g_free (self->bus_name);
@@ -263,7 +278,7 @@ begin_pending (Flight *flight)
 }
 
 /* A stop or a closed bus refuses the flights one by one. Their answers wait for the next turn, in
- * which find_last_line() sees all those refusals. HW_REFUSAL_ENDS has only one flight. */
+ * which find_last_line() sees all those refusals. HW_REFUSAL_ENDS reports only the first. */
 static void
 end_pending (Flight *flight)
 {
@@ -278,6 +293,12 @@ end_pending (Flight *flight)
 }
 
 /* --- Publishing ----------------------------------------------------------------------------- */
+
+static gboolean
+is_pipelining (HwLinePublisher *self)
+{
+  return self->refusal == HW_REFUSAL_ENDS && self->flights.length > 1;
+}
 
 static gboolean
 follows_no_refusal (HwBatch *batch, HwLog *log)
@@ -299,7 +320,7 @@ flight_done (HwBatch *batch, const GError *error, gpointer user_data)
   flight->is_volatile = batch->schedule.is_volatile;
   if (error != NULL)
     flight_refuse (flight, 0, error, TRUE);
-  if (error != NULL && self->refusal == HW_REFUSAL_CALLS)
+  if (error != NULL && self->refusal >= HW_REFUSAL_ENDS)
     {
       heed_refusal (self);
       if (flight->is_storing && self->store_error == NULL)
@@ -339,6 +360,8 @@ hand_over (HwLinePublisher *self, Flight *flight, HwBatch *batch, HwInstant now)
         self->presence = hw_presence_new (self->maker.caller);
       batch->presence = hw_presence_ref (self->presence);
     }
+  if (is_pipelining (self))
+    batch->queued_as = hw_principal_ref (self->queued_as);
   begin_pending (flight);
   hw_engine_publish (self->engine, self->maker.caller, bus, batch, now);
   flight->is_storing = bus->n_unstored > n_unstored;
@@ -437,8 +460,13 @@ publish (HwLinePublisher *self, Flight *flight, HwBatch *batch, HwInstant now)
       return;
     }
   batch->origin = self->origin;
-  if (self->refusal == HW_REFUSAL_CALLS && self->flights.length > 1)
+  if (self->refusal >= HW_REFUSAL_ENDS && self->flights.length > 1)
     batch->is_wanted = follows_no_refusal;
+  else if (self->refusal == HW_REFUSAL_ENDS)
+    {
+      g_clear_pointer (&self->queued_as, hw_principal_unref);
+      self->queued_as = hw_principal_ref (hw_batch_get_principal (batch));
+    }
   wait_us = self->refusal == HW_REFUSAL_CALLS ? 0 : get_wait_us (self, batch, now);
   hold_us = get_hold_us (self, flight, batch, wait_us, now);
   if (hold_us > 0)
@@ -535,7 +563,8 @@ is_durable (HwLinePublisher *self)
 static guint
 get_flight_lines (HwLinePublisher *self)
 {
-  if (self->refusal == HW_REFUSAL_CALLS)
+  if (self->refusal == HW_REFUSAL_CALLS ||
+      (self->refusal == HW_REFUSAL_ENDS && self->flights.length > 0))
     return 1;
   return self->refusal == HW_REFUSAL_ENDS && is_durable (self) ? DURABLE_FLIGHT
                                                                : HW_DISPATCH_EVENTS;
@@ -594,15 +623,22 @@ add_line (HwLinePublisher *self,
   g_auto (HwPublishBody) body;
   HwEvent *event = hw_event_maker_make_from_text (&self->maker, text, length, now, &body, &error);
   gboolean is_alone = event != NULL && hw_batch_options_are_set (&body.options);
+  gboolean must_wait;
 
   if (event == NULL)
     return refuse_line (self, flight, error);
+  /* The store cannot skip a scheduled line or a restore, so these wait for the lines under way. */
+  must_wait = self->refusal == HW_REFUSAL_ENDS && self->flights.length > 0 &&
+              (hw_batch_options_have_time (&body.options) || body.options.restores);
+  if (must_wait || body.options.key != NULL)
+    self->pipelined_until = must_wait ? 0 : self->input.line + PIPELINED_AFTER_KEY;
   /* A key or a time applies to a whole batch, so its line travels alone. A batch also ends before
    * it exceeds one second of the rates, because the limiter would never let it pass. */
-  if (*batch != NULL &&
-      (is_alone || exceeds_queue_share (self, (*batch)->weight + hw_event_get_weight (event)) ||
-       !hw_engine_fits_rates (self->engine, (*batch)->cost + hw_event_get_cost (event),
-                              (*batch)->events->len + 1)))
+  if (must_wait ||
+      (*batch != NULL &&
+       (is_alone || exceeds_queue_share (self, (*batch)->weight + hw_event_get_weight (event)) ||
+        !hw_engine_fits_rates (self->engine, (*batch)->cost + hw_event_get_cost (event),
+                               (*batch)->events->len + 1))))
     {
       hw_event_unref (event);
       hw_line_buffer_give_back (&self->input);
@@ -667,6 +703,18 @@ fill_flight (HwLinePublisher *self, Flight *flight, HwInstant now, HwBatch **bat
   return n_taken;
 }
 
+/* Returns: FALSE if the caller has no room for further pipelined lines. */
+static gboolean
+claim_pipeline (HwLinePublisher *self)
+{
+  HwMemory *memory = &self->engine->memory;
+
+  return hw_memory_claim_flight (memory, self->maker.caller, &self->held_cost,
+                                 self->cost + self->n_lines * PIPELINED_LINE_BYTES) &&
+         hw_ledger_get (memory->flights, hw_caller_get_account (self->maker.caller)) <
+           PIPELINED_BYTES_MAX;
+}
+
 /* FALSE: there was no whole line. */
 static gboolean
 take_flight (HwLinePublisher *self)
@@ -686,20 +734,13 @@ take_flight (HwLinePublisher *self)
   self->n_lines += flight->n_lines;
   self->cost += flight->cost;
   g_queue_push_tail_link (&self->flights, &flight->link);
+  if (is_pipelining (self) && !claim_pipeline (self))
+    self->pipelined_until = 0;
   start (self, flight, batch, now);
   return TRUE;
 }
 
 /* --- Turns ---------------------------------------------------------------------------------- */
-
-static guint
-get_window (HwLinePublisher *self)
-{
-  /* Only one flight is under way where no line may be published behind a refused one. */
-  if (self->refusal == HW_REFUSAL_ENDS)
-    return HW_DISPATCH_EVENTS;
-  return is_durable (self) ? DURABLE_WINDOW : WINDOW;
-}
 
 /* Whether the next line is sure to fail if one under way does. Only the local store sees to that.
  */
@@ -708,17 +749,23 @@ shares_fate (HwLinePublisher *self)
 {
   const Flight *last = g_queue_peek_tail (&self->flights);
 
-  return last == NULL ||
-         (last->is_storing && self->bus != NULL && self->bus->change == NULL &&
-          !hw_log_is_in_cluster (self->bus->log) && !hw_engine_has_pre (self->engine, self->bus));
+  return last == NULL || ((last->is_storing || last->is_repetition) && self->bus != NULL &&
+                          self->bus->change == NULL && !hw_log_is_in_cluster (self->bus->log) &&
+                          !hw_engine_has_pre (self->engine, self->bus));
 }
 
 static gboolean
 has_window (HwLinePublisher *self)
 {
-  if (self->refusal == HW_REFUSAL_CALLS && !shares_fate (self))
+  guint window = is_durable (self) ? DURABLE_WINDOW : WINDOW;
+
+  if (self->refusal >= HW_REFUSAL_ENDS && !shares_fate (self))
     return FALSE;
-  return self->cost < WINDOW_BYTES && self->n_lines + HW_DISPATCH_EVENTS <= get_window (self) &&
+  if (self->refusal == HW_REFUSAL_ENDS && self->flights.length > 0 &&
+      (self->input.line >= self->pipelined_until || self->n_lines >= DURABLE_FLIGHT ||
+       self->cost >= FLIGHT_BYTES))
+    return FALSE;
+  return self->cost < WINDOW_BYTES && self->n_lines + HW_DISPATCH_EVENTS <= window &&
          (self->klass->has_room == NULL || self->klass->has_room (self->user_data));
 }
 
@@ -748,11 +795,11 @@ step (HwLinePublisher *self)
   return FALSE;
 }
 
-/* Lines gather while the only flight waits for the disk, so that the next sync takes them all. */
+/* Lines gather while the flights wait for the disk, so that the next sync takes them all. */
 static gboolean
 is_gathering (HwLinePublisher *self)
 {
-  return get_flight_lines (self) == DURABLE_FLIGHT &&
+  return self->refusal == HW_REFUSAL_ENDS && is_durable (self) &&
          self->input.end - self->input.start < FLIGHT_BYTES;
 }
 
@@ -805,13 +852,15 @@ hw_line_publisher_run (HwLinePublisher *self)
   publisher_ref (self);
   self->is_running = TRUE;
   settle (self);
-  self->budget = (self->refusal == HW_REFUSAL_ENDS ? get_flight_lines (self) : WINDOW) +
+  self->budget = (self->refusal == HW_REFUSAL_ENDS && self->input.line >= self->pipelined_until
+                    ? get_flight_lines (self)
+                    : WINDOW) +
                  (self->klass->read != NULL ? HW_DISPATCH_EVENTS : 0);
   while (has_more && self->budget > 0)
     has_more = step (self);
   self->is_running = FALSE;
 
-  if (self->held == NULL)
+  if (self->held == NULL && !is_pipelining (self))
     hw_claim_clear (&self->held_cost);
   hw_polled_set_due (&self->polled, has_more ? 0 : prepare_pause (self));
   self->klass->turn_done (self->user_data, get_state (self, has_more));

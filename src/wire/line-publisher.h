@@ -8,7 +8,7 @@
 
 G_BEGIN_DECLS
 
-/* How a refused line affects the lines behind it. */
+/* How a refused line affects the lines behind it, from the least strict to the strictest. */
 typedef enum
 {
   HW_REFUSAL_SKIPS, /* the next line is taken */

@@ -63,6 +63,17 @@ test('daemon-stalls-dbus-broker', python,
   timeout: 180,
 )
 
+if get_option('b_sanitize') == 'none'
+  test('daemon-keyed-lines', python,
+    args: files('test-daemon-keyed-lines.py'),
+    env: disk_env,
+    depends: [daemon_files, failing_disk],
+    suite: slow_extended_integration,
+    protocol: 'tap',
+    timeout: 180,
+  )
+endif
+
 test('daemon-crash-long', python,
   args: files('test-daemon-crash.py'),
   env: test_env,

@@ -38,6 +38,7 @@ hw_batch_free (HwBatch *self)
   g_ptr_array_unref (self->events);
   g_clear_pointer (&self->judges, g_array_unref);
   g_clear_pointer (&self->presence, hw_presence_unref);
+  g_clear_pointer (&self->queued_as, hw_principal_unref);
   g_clear_pointer (&self->schedule.ends_record, g_free);
   g_free (self->schedule.next_record);
   if (G_UNLIKELY (self->schedule.cron != NULL))

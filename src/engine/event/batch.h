@@ -73,6 +73,9 @@ struct _HwBatch
   /* Nullable: asked at the moment that fixes the place of the batch in the log. Until then, the
    * store lets batches of other principals overtake it. FALSE sets `is_skipped`. */
   gboolean (*is_wanted) (HwBatch *self, HwLog *log);
+  /* Owned, nullable: the store queues the batch behind those of this principal instead of its own,
+   * so that it cannot overtake them. */
+  HwPrincipal *queued_as;
 
   guint64 request;         /* not 0: the call of a `pre` handler that it is published for */
   gboolean is_independent; /* it does not keep the handlers of `origin` from running */

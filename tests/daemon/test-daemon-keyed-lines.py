@@ -1,0 +1,158 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""Lines of an upload that have idempotency keys share the commits of a durable bus.
+
+Environment: HEADWAYD: the program. HEADWAY_FAILING_DISK: what disk.c became.
+"""
+import contextlib
+import json
+import os
+import pathlib
+
+from daemon_harness import NO_RATES, Case, GLib, ask, main, wait_until
+
+COMMITS_PER_LINE_MAX = 0.02
+
+
+def keyed(count, first=0, **members):
+    return [
+        {"topic": "t", "data": number, "key": f"k{number}", **members}
+        for number in range(first, first + count)
+    ]
+
+
+class KeyedLines(Case):
+    def setUp(self):
+        super().setUp()
+        self.disk = pathlib.Path(self.folder, "disk")
+        self.disk.mkdir()
+        self.begin()
+        self.call("PUT", "", {"storage": "durable"})
+
+    def begin(self):
+        self.daemon = self.run_daemon(
+            f"--config={self.config(NO_RATES)}",
+            env={"LD_PRELOAD": os.environ["HEADWAY_FAILING_DISK"], "HEADWAY_DISK": str(self.disk)},
+        )
+
+    def set_disk(self, mode):
+        (self.disk / "next").write_text(mode)
+        (self.disk / "next").rename(self.disk / "mode")
+
+    def call(self, method, path, body=None):
+        with contextlib.closing(self.daemon.http()) as connection:
+            status, answer = ask(connection, method, f"/bus/b{path}", body)
+        self.assertLess(status, 300, answer)
+        return answer
+
+    def send(self, lines):
+        connection = self.enterContext(contextlib.closing(self.daemon.http()))
+        body = "".join(json.dumps(line) + "\n" for line in lines)
+        connection.request("POST", "/bus/b/events", body, {"Content-Type": "application/x-ndjson"})
+        return connection
+
+    def upload(self, lines):
+        return json.load(self.send(lines).getresponse())
+
+    def stored(self, member="data"):
+        events = []
+        while page := self.call("GET", f"/log?limit=1000&after={len(events)}")["events"]:
+            events += page
+        return [event[member] for event in events]
+
+    def count_commits(self):
+        return self.client().metrics()["headway_store_commits_total",]
+
+    def check_shared(self, lines):
+        before = self.count_commits()
+        answer = self.upload(lines)
+        self.assertEqual(answer.get("count"), len(lines), answer)
+        self.assertLessEqual((self.count_commits() - before) / len(lines), COMMITS_PER_LINE_MAX)
+        return answer
+
+    def test_they_share_commits_and_keep_their_keys_through_a_crash(self):
+        self.check_shared(keyed(5000))
+        self.daemon.close()
+        self.begin()
+        self.assertEqual(self.upload(keyed(5001))["duplicates"], 5000)
+        self.assertEqual(self.stored(), list(range(5001)))
+
+    def test_lines_of_changing_principals_share_commits_in_order(self):
+        lines = [
+            {**line, "principal": f"p{line['data'] % 7 // 2}", "_meta": {"pad": "x" * 300}}
+            for line in keyed(3000)
+        ]
+        self.check_shared(lines)
+        self.assertEqual(self.stored(), list(range(3000)))
+        self.assertEqual(self.stored("principal"), [line["principal"] for line in lines])
+
+    def test_lines_without_keys_and_duplicates_in_between_share_them_too(self):
+        self.upload(keyed(3000)[::3])
+        lines = keyed(3000)
+        for line in lines[1::3]:
+            del line["key"]
+        self.assertEqual(self.check_shared(lines)["duplicates"], 1000)
+        self.assertEqual(self.stored()[1000:], [n for n in range(3000) if n % 3])
+
+    def test_a_key_can_be_repeated_100_times(self):
+        answer = self.upload(keyed(5) + keyed(1, 5) * 100 + keyed(5, 6))
+        self.assertEqual((answer.get("count"), answer.get("duplicates")), (110, 99), answer)
+        self.assertEqual(self.stored(), list(range(11)))
+
+    def test_no_line_is_stored_after_a_refused_one(self):
+        for first, bad in (0, {"topic": "*"}), (200, {"topic": "other", "key": "k350"}):
+            answer = self.upload(keyed(200, first) + [{"data": 0, **bad}] + keyed(200, 1000))
+            self.assertEqual((answer["line"], answer["published"]), (201, 200))
+        self.assertEqual(self.stored(), list(range(400)))
+
+    def test_scheduled_lines_are_accepted_between_them(self):
+        answer = self.upload(keyed(5) + keyed(2, 5, delayMs=3600_000) + keyed(5, 7))
+        self.assertEqual((answer.get("count"), answer.get("scheduled")), (12, 2), answer)
+        self.assertEqual(self.stored(), [*range(5), *range(7, 12)])
+
+    def test_no_line_is_stored_or_scheduled_after_one_that_the_disk_has_refused(self):
+        def chunk(lines):
+            body = "".join(json.dumps(line) + "\n" for line in lines).encode()
+            return b"%x\r\n%s\r\n" % (len(body), body)
+
+        def count_errors():
+            return client.metrics()["headway_store_errors_total",]
+
+        client = self.client()
+        self.upload(keyed(1))
+        self.set_disk("broken")
+        connection = self.enterContext(contextlib.closing(self.daemon.http()))
+        headers = {"Content-Type": "application/x-ndjson", "Transfer-Encoding": "chunked"}
+        connection.request("POST", "/bus/b/events", chunk(keyed(5, 1)), headers)
+        # These come so much later that their own time to wait for the disk does not run out.
+        wait_until(lambda: count_errors() >= 4, "several attempts to write")
+        connection.send(chunk(keyed(5, 6, principal="other") + keyed(1, 11, delayMs=3600_000)))
+        answer = json.load(connection.getresponse())
+        self.assertEqual(
+            (answer["reason"], answer["line"], answer["published"]), ("io_error", 1, 0)
+        )
+        self.set_disk("well")
+        self.call("POST", "/events", {"topic": "t", "data": "last"})
+        self.assertEqual(self.stored(), [0, "last"])
+        self.assertEqual(self.call("GET", "/scheduled")["events"], [])
+        self.assertNotIn("duplicates", self.upload(keyed(5, 1) + keyed(5, 6, principal="other")))
+
+    def test_many_uploads_of_one_principal_do_not_fill_the_queue_of_the_store(self):
+        self.set_disk("slow")
+        padding = {"pad": "x" * 3000}
+        uploads = [self.send(keyed(60, 60 * i, _meta=padding)) for i in range(120)]
+        # By this answer, headwayd has had a turn for each upload.
+        self.call("GET", "")
+        self.set_disk("well")
+        self.assertEqual({json.load(each.getresponse()).get("count") for each in uploads}, {60})
+
+    def test_no_line_is_stored_after_one_that_a_handler_has_denied(self):
+        """The handler's object does not exist, which counts as an error."""
+        options = {"phase": GLib.Variant("s", "pre"), "on-error": GLib.Variant("s", "deny")}
+        self.client().bus("b", "RegisterHandler", "(asoa{sv})", ["judged"], "/absent", options)
+        answer = self.upload(keyed(5) + keyed(1, 5, topic="judged") + keyed(5, 6, principal="p"))
+        self.assertEqual((answer["code"], answer["line"]), ("denied", 6))
+        self.assertEqual(self.stored(), list(range(5)))
+
+
+if __name__ == "__main__":
+    main()
