@@ -13,6 +13,7 @@ package_tests = {
   'listen-queue': [files('test-listen-queue.py'), [headway_exe, http_module]],
   'npm': [files('test-node.py'), []],
   'python': [files('test-python.py'), []],
+  'python-answers': [files('test-python-answers.py'), []],
   'python-publisher': [files('test-python-publisher.py'), late_thread],
   'python-reports': [files('test-python-reports.py'), []],
   'python-streams': [files('test-python-streams.py'), []],

@@ -105,9 +105,3 @@ class ForwardProxy(Case):
     def address(self):
         os.environ["http_proxy"] = self.proxy.address
         return "http://headway.invalid"
-
-
-class WithoutHttptools(Case):
-    def setUp(self):
-        self.enterContext(unittest.mock.patch("headway._http.HAS_HTTPTOOLS", False))
-        super().setUp()

@@ -315,11 +315,6 @@ class ForwardProxy(flavors.ForwardProxy, Blocking):
     pass
 
 
-@long
-class WithoutHttptools(flavors.WithoutHttptools, Blocking):
-    pass
-
-
 class NoProxy(flavors.Case):
     def test_a_domain_covers_its_subdomains(self):
         """The proxy also stands in for the server, which gets a path instead of a whole URL."""

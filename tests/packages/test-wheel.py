@@ -63,7 +63,7 @@ class Installed(rig.Case):
         )
         zones.mkdir(exist_ok=True)
         (zones / "METADATA").write_text("Metadata-Version: 2.1\nName: tzdata\nVersion: 2100\n")
-        self.install(glob.glob(f"{self.folder}/packages/*.whl")[0] + "[celery]")
+        self.install(glob.glob(f"{self.folder}/packages/*.whl")[0] + "[celery,speedups]")
 
     def run_examples(self, scheme=None):
         variables = (
@@ -131,6 +131,7 @@ class Wheel(Installed):
             info.name,
             f'headway_client-{self.daemon.call("GET", "/capabilities")["server"]["version"]}.dist-info',
         )
+        self.assertIn("Provides-Extra: speedups", (info / "METADATA").read_text())
         self.assertTrue((info.parent / "headway/py.typed").exists() and list(info.rglob("COPYING")))
         self.run_examples()
         self.run_examples("https")

@@ -76,7 +76,7 @@ class _Settings:
     def begin(
         self, call: Callable[..., Call[T]], arguments: tuple[Any, ...], keywords: dict[str, Any]
     ) -> Call[T]:
-        if call is _calls.publish or call is _calls.publish_many:
+        if keywords and (call is _calls.publish or call is _calls.publish_many):
             refuse_timing(keywords)
         if (
             "timeout" in keywords

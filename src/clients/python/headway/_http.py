@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Blocking connections to headwayd.
 
-Direct ones read their answers with http.client or httptools, and take a fraction of the time of
-httpx for a request. They know neither asyncio nor proxies, so `_httpx` has those. One caller uses a
-connection at a time, and another thread may interrupt it.
+Direct connections read answers with `_answers` and streams with http.client, which takes a fraction
+of the time of httpx. Connections through a proxy are in `_httpx`. One caller uses a connection at a
+time, and another thread may interrupt it.
 """
 from __future__ import annotations
 
@@ -15,23 +15,21 @@ import io
 import random
 import select
 import socket
+import ssl
 import time
 from typing import Any, ContextManager, Iterator, Mapping, cast
 
+from ._answers import parse_answer
 from ._endpoint import Endpoint
 from ._protocol import Answer, Request
-
-try:
-    from ._httptools import AnswerReader
-
-    HAS_HTTPTOOLS = True
-except ImportError:
-    HAS_HTTPTOOLS = False
 
 CONNECT_PAUSE_MAX = 0.2  # seconds
 IDLE_MAX = 25  # seconds; headwayd closes an idle connection after 30
 CONNECT_TIMEOUT = 10
 READ_BYTES = 65536
+# headwayd may refuse a large body and close the connection before its end. The write then fails
+# with one of these, but the answer can still be read, and says why.
+REFUSED_WRITE = (BrokenPipeError, ConnectionResetError, ssl.SSLEOFError)
 
 # the headers of a successful answer, and the pieces of its body
 Stream = tuple[Mapping[str, str], Iterator[bytes]]
@@ -115,20 +113,17 @@ class _Exchange:
 
     def sendall(self, data: bytes) -> None:
         rest = memoryview(data)
-        # headwayd may refuse a large body and close the connection before the end. Its answer says
-        # why.
-        with contextlib.suppress(BrokenPipeError, ConnectionResetError):
+        try:
             while rest:
                 rest = rest[self.timed().send(rest) :]
-
-    def receive(self) -> bytes:
-        return self.timed().recv(READ_BYTES)
+        except REFUSED_WRITE:
+            pass
 
     def makefile(self, _mode: str) -> io.BufferedReader:
         return io.BufferedReader(_Reader(self))
 
 
-def _to_head(endpoint: Endpoint, request: Request) -> bytes:
+def to_head(endpoint: Endpoint, request: Request) -> bytes:
     """http.client takes several times as long for this, which limits the rate of a worker."""
     lines = [f"{request.method} {endpoint.prefix + request.target} HTTP/1.1"]
     lines += map(": ".join, (*endpoint.headers.items(), *request.headers.items()))
@@ -140,13 +135,18 @@ def _to_head(endpoint: Endpoint, request: Request) -> bytes:
     return "\r\n".join(lines).encode("latin-1") + b"\r\n\r\n"
 
 
-def _is_readable(opened: socket.socket) -> bool:
-    """select() cannot take a descriptor above 1023, but eventlet removes poll()."""
+def is_usable(opened: socket.socket, used_at: float) -> bool:
+    """Whether an idle connection can take a request. It becomes readable only when the other side
+    closes it, possibly after a 408.
+    """
+    if time.monotonic() - used_at >= IDLE_MAX:
+        return False
+    # select() cannot take a descriptor above 1023, but eventlet removes poll().
     if not hasattr(select, "poll"):
-        return bool(select.select([opened], [], [], 0)[0])
+        return not select.select([opened], [], [], 0)[0]
     poller = select.poll()
     poller.register(opened, select.POLLIN)
-    return bool(poller.poll(0))
+    return not poller.poll(0)
 
 
 class DirectConnection(Connection):
@@ -192,8 +192,7 @@ class DirectConnection(Connection):
 
     def _find_socket(self, request: Request) -> socket.socket:
         if self.socket is not None:
-            # An idle connection becomes readable only when the other side closes it.
-            if time.monotonic() - self.used_at < IDLE_MAX and not _is_readable(self.socket):
+            if is_usable(self.socket, self.used_at):
                 return self.socket
             self.close()
         try:
@@ -207,7 +206,7 @@ class DirectConnection(Connection):
     def _write(self, opened: socket.socket, request: Request) -> _Exchange:
         exchange = _Exchange(opened, request)
         # Two writes would wake headwayd twice.
-        exchange.sendall(_to_head(self.endpoint, request) + request.body)
+        exchange.sendall(to_head(self.endpoint, request) + request.body)
         return exchange
 
     def _begin(self, opened: socket.socket, request: Request) -> http.client.HTTPResponse:
@@ -218,29 +217,20 @@ class DirectConnection(Connection):
             raise http.client.RemoteDisconnected("the connection ended in the middle of the answer")
         return response
 
-    def _ask(self, opened: socket.socket, request: Request) -> tuple[Answer, bool]:
-        """Also returns whether the connection stays open. httptools cannot be told that the answer
-        to HEAD has no body.
-        """
-        if HAS_HTTPTOOLS and request.method != "HEAD":
-            exchange, reader = self._write(opened, request), AnswerReader()
-            return reader.read(exchange.receive), reader.keeps_alive
-        response = self._begin(opened, request)
-        return (
-            Answer(response.status, cast(Mapping[str, str], response.headers), response.read()),
-            not response.will_close,
-        )
-
     def send(self, request: Request) -> Answer:
         opened = self._find_socket(request)
         try:
-            answer, keeps_alive = self._ask(opened, request)
+            exchange, data, parsed = self._write(opened, request), bytearray(), None
+            while parsed is None:
+                data += (piece := exchange.timed().recv(READ_BYTES))
+                parsed = parse_answer(data, request.method, not piece)
         except BaseException as cause:
             self.close()
             if isinstance(cause, (OSError, http.client.HTTPException)):
                 raise self.endpoint.explain(cause, was_sent=True) from cause
             raise
-        if not keeps_alive:
+        answer, is_reusable = parsed
+        if not is_reusable:
             self.close()
         self.used_at = time.monotonic()
         return self.endpoint.check(answer)

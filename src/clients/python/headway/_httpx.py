@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Connections to headwayd for asyncio, and blocking ones through a proxy.
+"""Connections to headwayd through a proxy, and those for the streams of the asyncio client.
 
 Each is an httpx transport that one caller uses at a time. The pool of httpx is not shared, because
 older versions of it are not safe for threads, and because a worker must be able to interrupt one

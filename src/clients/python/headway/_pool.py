@@ -22,6 +22,7 @@ import time
 import weakref
 from typing import TYPE_CHECKING, Any, Callable, Generic, TypeVar, Union
 
+from ._async_http import AsyncDirectConnection
 from ._endpoint import Endpoint
 from ._http import Connection, DirectConnection
 from ._protocol import Answer, Request
@@ -33,6 +34,7 @@ if TYPE_CHECKING:
 C = TypeVar("C")
 S = TypeVar("S")
 _Queue = Union["queue.Queue[Any]", "queue.SimpleQueue[Any]"]
+_Async = Union[AsyncDirectConnection, "AsyncConnection"]
 
 POOL_MAX = 64
 _EXHAUSTED = f"timed out while {POOL_MAX} other calls were waiting for it"
@@ -154,9 +156,9 @@ class AsyncPool:
 
         self.endpoint = endpoint
         self.connect: Callable[[Endpoint], AsyncConnection] = AsyncConnection
-        self.state: _State[AsyncConnection, asyncio.Semaphore] | None = None
+        self.state: _State[_Async, asyncio.Semaphore] | None = None
 
-    def _state(self) -> _State[AsyncConnection, asyncio.Semaphore]:
+    def _state(self) -> _State[_Async, asyncio.Semaphore]:
         state, owner = self.state, (os.getpid(), asyncio.get_running_loop())
         if state is None or state.owner != owner:
             state = self.state = _State(owner, asyncio.Semaphore(POOL_MAX))
@@ -188,8 +190,13 @@ class AsyncPool:
         finally:
             state.slots.release()
 
-    async def _send(self, state: _State[AsyncConnection, S], request: Request) -> Answer:
-        connection, is_intact = _pop(state.idle) or self.connect(self.endpoint), True
+    def _connect_for_calls(self) -> _Async:
+        if self.endpoint.proxy is None:
+            return AsyncDirectConnection(self.endpoint)
+        return self.connect(self.endpoint)
+
+    async def _send(self, state: _State[_Async, S], request: Request) -> Answer:
+        connection, is_intact = _pop(state.idle) or self._connect_for_calls(), True
         try:
             return await connection.send(request)
         except BaseException as error:

@@ -1,0 +1,81 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""Parses the answer to a call, for blocking connections and for asyncio.
+
+http.client and httpx each take longer for this than headwayd takes for the whole request.
+"""
+from __future__ import annotations
+
+import functools
+import re
+from http.client import HTTPException, RemoteDisconnected
+from typing import Mapping
+
+from ._protocol import Answer
+
+HEAD_MAX = 1 << 20  # bytes
+
+_EMPTY_LINE = re.compile(rb"\n\r?\n")
+_CHUNK_SIZE = re.compile(rb"(?:\r?\n)?([0-9A-Fa-f]{1,15})[ \t]*(?:;.*)?\r?\n")
+# These stand for the length of a body whose head gives none.
+_CHUNKED, _UNTIL_CLOSED = -1, -2
+
+
+@functools.lru_cache(64)
+def _parse_head(head: bytes) -> tuple[int, Mapping[str, str], int, bool]:
+    """Returns the status, the headers, the length of the body, and whether the connection stays
+    open. The cache pays, because most heads differ only in the date and the length.
+    """
+    first, *lines = head.decode("latin-1").split("\n")
+    headers = {name.lower(): value.strip() for name, _, value in (x.partition(":") for x in lines)}
+    text = headers.get("content-length")
+    if not re.match(r"HTTP/1\.[01] [0-9]{3}", first) or not re.fullmatch(
+        "[0-9]{1,18}", text or "0"
+    ):
+        raise HTTPException(f"the answer is not valid HTTP: {head[:80]!r}")
+    status, length = int(first[9:12]), int(text) if text else _UNTIL_CLOSED
+    if status < 200 or status in (204, 304):
+        length = 0
+    elif "transfer-encoding" in headers:
+        length = _CHUNKED
+    keeps_alive = first[7] == "1" and "close" not in headers.get("connection", "").lower()
+    return status, headers, length, keeps_alive
+
+
+def _join_chunks(data: bytearray, at: int) -> tuple[bytes, int] | None:
+    """Returns the body that begins at `at` and the position after it, if it is complete."""
+    chunks: list[bytearray] = []
+    while line := _CHUNK_SIZE.match(data, at):
+        at = line.end() + int(line[1], 16)
+        if at == line.end():  # the last chunk, which trailers may follow
+            end = _EMPTY_LINE.search(data, at - 1)
+            return (b"".join(chunks), end.end()) if end else None
+        chunks.append(data[line.end() : at])
+    return None
+
+
+def parse_answer(data: bytearray, method: str, has_ended: bool) -> tuple[Answer, bool] | None:
+    """Returns the answer in `data` and whether the connection can be used again, or None if more
+    bytes are needed. `has_ended` says that none will come. Raises HTTPException.
+    """
+    at = status = 0
+    while status < 200 and (end := _EMPTY_LINE.search(data, at)):  # skips interim answers
+        status, headers, length, keeps_alive = _parse_head(bytes(data[at : end.start()]))
+        at = end.end()
+    if status >= 200:
+        if method == "HEAD":
+            length = 0
+        elif length == _UNTIL_CLOSED and has_ended:
+            length = len(data) - at
+        if 0 <= length <= len(data) - at:
+            body = bytes(data[at : at + length])
+            is_reusable = keeps_alive and not has_ended and at + length == len(data)
+            return Answer(status, headers, body), is_reusable
+        # Walking through the chunks after each read would take quadratic time.
+        if length == _CHUNKED and (has_ended or _EMPTY_LINE.search(data, len(data) - 3)):
+            if whole := _join_chunks(data, at):
+                return Answer(status, headers, whole[0]), keeps_alive and whole[1] == len(data)
+    elif len(data) > HEAD_MAX or not b"HTTP/".startswith(data[at : at + 5]):
+        raise HTTPException(f"the answer is not valid HTTP: {bytes(data[at : at + 80])!r}")
+    if has_ended:
+        raise RemoteDisconnected("the connection ended before the answer was complete")
+    return None
