@@ -15,22 +15,29 @@ from typing import Any
 role, way, address = sys.argv[1:4]
 amounts = [int(word) for word in sys.argv[4:]]
 numbers = itertools.count()
+is_awaited = way.endswith("-asyncio")
 
 
 def open_redis() -> Any:
-    return importlib.import_module("redis").Redis(unix_socket_path=address)
+    module = importlib.import_module("redis.asyncio" if is_awaited else "redis")
+    return module.Redis(unix_socket_path=address)
 
 
-def open_publisher() -> Callable[[str], object]:
-    if way == "redis-py":
+def open_publisher() -> Callable[[str], Any]:
+    if way.startswith("redis-py"):
         server = open_redis()
         return lambda data: server.publish("bench", json.dumps(data))
+    if way.startswith("package"):
+        package = importlib.import_module("headway")
+        client = (package.AsyncClient if is_awaited else package.Client)(address)
+        return lambda data: client.publish("bench", "t", data)
     importlib.import_module("gi").require_version("Headway", "1")
     client = importlib.import_module("gi.repository.Headway").Client(uri=address)
     return lambda data: client.publish("bench", "t", json.dumps(data))
 
 
-def publish(interval_us: int) -> None:
+async def publish(interval_us: int) -> None:
+    """It waits without the event loop, whose cost would otherwise count as that of the call."""
     send = open_publisher()
     print("ready", flush=True)
     for line in sys.stdin:
@@ -38,7 +45,9 @@ def publish(interval_us: int) -> None:
         for step in range(int(line)):
             if (early := start + step * interval_us / 1e6 - time.monotonic()) > 0:
                 time.sleep(early)
-            send(f"{next(numbers):<98}")
+            sent = send(f"{next(numbers):<98}")
+            if is_awaited:
+                await sent
         print("done", flush=True)
 
 
@@ -67,7 +76,7 @@ async def read_package() -> None:
 
 
 if role == "publish":
-    publish(amounts[0])
+    asyncio.run(publish(amounts[0]))
 elif way == "redis-py":
     read_redis()
 else:

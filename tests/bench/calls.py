@@ -34,6 +34,7 @@ BURST = 10_000  # within the default rate limit
 FLOOD = 60_000
 # with the module that each needs
 PYTHON_WAYS = {"pygobject": "gi", "package": "httpx", "redis-py": "redis"}
+PYTHON_WAYS |= {f"{way}-asyncio": PYTHON_WAYS[way] for way in ("package", "redis-py")}
 Client = subprocess.Popen[bytes]
 
 
@@ -58,7 +59,7 @@ def start_client(server: Any, role: str, way: str, *amounts: int) -> Iterator[Cl
         command = [sys.executable, "-B", os.path.join(HERE, "call-load.py")]
     if way == "pygobject":
         environment |= find_library()
-    if way == "package":
+    if way.startswith("package"):
         environment["PYTHONPATH"] = os.path.join(HERE, "../../src/clients/python")
         address = f"http+unix:{server.http_socket}"
     with subprocess.Popen(

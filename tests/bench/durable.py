@@ -5,6 +5,7 @@ The servers have both cores here, because headwayd writes and reads the disk in 
 """
 import contextlib
 import http.client
+import json
 import os
 import socket
 import statistics
@@ -15,10 +16,12 @@ import time
 from gi.repository import Gio, GLib
 
 from contenders import GENERATOR_CORE, REDIS_CONFIG, SERVER_CORE, Failed, Headway, Missing, Redis, generate, pinned, tool
-from timed import Numbers, Scale, repeat
+from timed import Numbers, Scale, duration, repeat
 
 DATA = 'x' * 200
 LINE = f'{{"type":"t","data":"{DATA}"}}\n'
+XADD = f'*5\r\n$4\r\nXADD\r\n$1\r\nb\r\n$1\r\n*\r\n$1\r\nt\r\n$200\r\n{DATA}\r\n'
+IMPORTED = 100_000
 
 
 class Durable(Headway):
@@ -107,8 +110,32 @@ def posting(scale: Scale, publishers: int) -> Numbers:
     with Durable() as server:
         sockets = [socket.create_connection(('127.0.0.1', server.port)) for _ in range(publishers)]
         request = (f'POST /bus/bench/events HTTP/1.1\r\nHost: localhost:{server.port}\r\nAuthorization: Bearer {server.token}\r\n'
-                   f'Content-Type: application/json\r\nContent-Length: {len(LINE)}\r\n\r\n{LINE}')
+                   f'Content-Type: application/json\r\nIdempotency-Key: {"k" * 32}\r\nContent-Length: {len(LINE)}\r\n\r\n{LINE}')
         return publish_and_wait(scale.seconds, sockets, request, 'HTTP/1.1 200')
+
+
+def importing(scale: Scale, has_keys: bool) -> Numbers:
+    """One request of NDJSON."""
+    lines = [json.dumps({'type': 't', 'data': os.urandom(100).hex(), **({'key': os.urandom(16).hex()} if has_keys else {})}).encode() + b'\n'
+             for _ in range(scale.count(IMPORTED))]
+    with Durable() as server:
+        seconds = duration(lambda: server.publish_lines(lines, '/bus'))
+        if (stored := json.loads(server.ask('GET', '/bus/bench')[1])['lastEventId']) != len(lines):
+            raise Failed(f'{stored} of {len(lines)} events were stored')
+    return {'events_per_s': len(lines) / seconds}
+
+
+def importing_into_redis(scale: Scale, kind: str) -> Numbers:
+    """One pipeline. Redis keeps the replies until they are read."""
+    def load() -> None:
+        connection.sendall(b''.join(commands))
+        for _ in commands:
+            if not (first := replies.readline()).startswith(b'$') or not replies.readline():
+                raise Failed(f'the reply is {first!r}')
+
+    commands = [XADD.replace(DATA, os.urandom(100).hex()).encode() for _ in range(scale.count(IMPORTED))]
+    with SyncedRedis(kind) as server, socket.create_connection(('127.0.0.1', server.port)) as connection, connection.makefile('rb') as replies:
+        return {'events_per_s': len(commands) / duration(load)}
 
 
 def bytes_written(scale: Scale, has_key: bool) -> Numbers:
@@ -134,7 +161,7 @@ def bytes_written(scale: Scale, has_key: bool) -> Numbers:
 def waiting_for_redis(scale, publishers, kind):
     with SyncedRedis(kind) as server:
         sockets = [socket.create_connection(('127.0.0.1', server.port)) for _ in range(publishers)]
-        return publish_and_wait(scale.seconds, sockets, f'*5\r\n$4\r\nXADD\r\n$1\r\nb\r\n$1\r\n*\r\n$1\r\nt\r\n$200\r\n{DATA}\r\n', '$')
+        return publish_and_wait(scale.seconds, sockets, XADD, '$')
 
 
 def waiting_for_bare_server(scale, publishers, name, *arguments):

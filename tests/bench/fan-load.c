@@ -513,6 +513,7 @@ parse_options (FanLoad *self, int argc, char **argv)
     { "window", 0, 0, G_OPTION_ARG_INT, &window, "events that may be under way", NULL },
     { "bytes", 0, 0, G_OPTION_ARG_INT, &bytes, "length of a payload", NULL },
     { "principals", 0, 0, G_OPTION_ARG_INT, &principals, "name so many principals in turn", NULL },
+    { "keys", 0, 0, G_OPTION_ARG_NONE, &self->dialect.has_keys, "a new key in each POST", NULL },
     { "any-order", 0, 0, G_OPTION_ARG_NONE, &self->is_any_order,
       "readers need not see the order of publishing", NULL },
     { "seconds", 0, 0, G_OPTION_ARG_DOUBLE, &self->seconds, "how long to measure", NULL },

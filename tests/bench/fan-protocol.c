@@ -128,12 +128,15 @@ append_object (const FanDialect *self, GString *out, guint64 sequence, gint64 no
 }
 
 static void
-append_post (const FanDialect *self, GString *out, const char *type, gsize length)
+append_post (const FanDialect *self, GString *out, guint64 sequence, const char *type, gsize length)
 {
   g_string_append_printf (out,
                           "POST %s HTTP/1.1\r\nHost: 127.0.0.1:%u\r\n%sContent-Type: "
-                          "%s\r\nContent-Length: %" G_GSIZE_FORMAT "\r\n\r\n",
+                          "%s\r\nContent-Length: %" G_GSIZE_FORMAT "\r\n",
                           self->publish_path, self->port, self->header, type, length);
+  if (self->has_keys)
+    g_string_append_printf (out, "Idempotency-Key: %032" G_GINT64_MODIFIER "x\r\n", sequence);
+  g_string_append (out, "\r\n");
 }
 
 void
@@ -148,7 +151,7 @@ fan_append_event (const FanDialect *self, GString *out, guint64 sequence, gint64
         g_autoptr (GString) object = g_string_sized_new (length + 128);
 
         append_object (self, object, sequence, now_ns);
-        append_post (self, out, "application/json", object->len);
+        append_post (self, out, sequence, "application/json", object->len);
         g_string_append_len (out, object->str, (gssize) object->len);
         break;
       }
@@ -170,7 +173,7 @@ fan_append_event (const FanDialect *self, GString *out, guint64 sequence, gint64
     case FAN_PLAIN_POST:
     case FAN_N_PROTOCOLS:
     default:
-      append_post (self, out, "text/plain", length);
+      append_post (self, out, sequence, "text/plain", length);
       append_payload (self, out, sequence, now_ns);
       break;
     }

@@ -25,6 +25,7 @@ typedef struct
   guint port;
   guint payload_bytes;
   guint n_principals; /* 0: none is named */
+  gboolean has_keys;  /* each POST has a new idempotency key */
 } FanDialect;
 
 /* "plain-post", "event-post", "event-lines", "redis" or "nats". */

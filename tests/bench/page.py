@@ -46,6 +46,8 @@ COSTS: list[tuple[str, str, str, str | tuple[str, ...]]] = [
     ("The same in a burst of `publish_async()`", "burst", "headway", "gdbus"),
     ("CPU time of `publish()` to one user of `StartSignals`", "publish", "start-signals", "sd-bus"),
     ("CPU time of `publish()` in PyGObject", "pygobject", "headway", "redis-py"),
+    ("CPU time of `publish()` in the Python package", "python", "headway", "redis-py"),
+    ("The same with `await publish()`", "await", "headway", "redis-py"),
     ("CPU time of a durable `publish()`", "durable", "headway", REDIS_KINDS),
     ("The same in a durable burst of `publish_async()`", "durable-burst", "headway", REDIS_KINDS),
     ("CPU time of `publish()` to 100 subscribers", "subscribers", "headway", "sd-bus"),
@@ -166,6 +168,13 @@ SUMMARY = [
         for name, which in (("plain", "without"), ("keyed", "with"))
     ),
     Figure("Durable bus, streamed publishing", "durable-streamed", *EVENTS, "durable"),
+    *(
+        Figure(work, "durable-import", *EVENTS, name, [REDIS_KINDS])
+        for work, name in (
+            ("Durable bus, an import over HTTP with a key on each line", "keyed"),
+            ("The same without keys", "plain"),
+        )
+    ),
     *(
         Figure(f"200 answers from {how}, {what}", "answers", number, "µs", name, [REDIS_KINDS])
         for name, how in (("node", "Node.js"), ("node-joined", "Node.js with joining"))
@@ -510,7 +519,7 @@ def headlines(performance: str) -> str:
 def machine(results: Results) -> str:
     platform = ", ".join(f'{name} {results["versions"][name]}' for name in PLATFORM)
     hardware = "{cores} cores ({processor}, Linux {kernel})".format_map(results["machine"])
-    return f"{hardware}, with {platform}"
+    return f'{hardware} and stores on {results["machine"]["file_system"]}, with {platform}'
 
 
 def objections(

@@ -1,9 +1,12 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Tables that a person reads, JSON, and the picture of growth."""
+import glob
 import json
 import math
 import os
 import re
+import subprocess
+import tempfile
 
 HEADS = {
     'deliveries_per_s': 'deliveries/s', 'events_per_s': 'events/s', 'handled_per_s': 'events/s', 'p50_us': 'p50 µs', 'p99_us': 'p99 µs',
@@ -18,7 +21,18 @@ def machine():
     """What a reader must know of where it ran."""
     with open('/proc/cpuinfo', encoding='utf-8') as file:
         processor = next((line.partition(': ')[2].strip() for line in file if line.startswith('model name')), os.uname().machine)
-    return {'kernel': os.uname().release, 'cores': os.cpu_count(), 'processor': processor}
+    return {'kernel': os.uname().release, 'cores': os.cpu_count(), 'processor': processor, 'file_system': describe_file_system()}
+
+
+def describe_file_system() -> str:
+    """That of the temporary folder, in which the servers keep their data."""
+    *_, line = subprocess.check_output(['df', '--output=fstype,source', tempfile.gettempdir()], text=True).splitlines()
+    kind, source = line.split(None, 1)
+    if kind != 'ext4':
+        return kind
+    device = os.path.basename(os.path.realpath(source))
+    journal = 'with its journal' if glob.glob(f'/proc/fs/jbd2/{device}-*') else 'without a journal'
+    return f'ext4 {journal}' + (' on a loop device' if device.startswith('loop') else '')
 
 
 def is_met(limit: str, value: float) -> bool:

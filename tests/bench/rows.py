@@ -154,9 +154,9 @@ def publish_rows():
                Goal('Publisher socket to 100 `OpenStream` subscribers vs. Redis or Valkey',
                     ratio('deliveries_per_s', 'publisher', REDIS_KINDS), '> 1'),
                Goal('SSE, 100 subscribers, W=256, NDJSON, vs. NATS', ratio('deliveries_per_s', 'headway-lines', 'nats'), '> 1')])
-    load = ('--readers=0', '--window=16')
+    load = ('--readers=0', '--window=16', '--keys')
     yield Row('publish-http', 'publish by HTTP to nobody, 100 B',
-              {'post': fan(POST, *load), 'bare-http': fan(BareHttp, *load), 'post-1': fan(POST, '--readers=0', '--window=1'),
+              {'post': fan(POST, *load), 'bare-http': fan(BareHttp, *load), 'post-1': fan(POST, '--readers=0', '--window=1', '--keys'),
                'lines': fan(LINES, '--readers=0', '--window=1000000000')},
               ('events_per_s', 'server_cpu_per_million_s'),
               [Goal('HTTP POST vs. a bare SoupServer', ratio('events_per_s', 'post', 'bare-http'), '>= 0.9'),
@@ -217,6 +217,10 @@ def call_rows():
               {'gdbus': run(Broker, 'gdbus', 'gdbus')})
     yield row('pygobject', '`publish()` in PyGObject', 2, run(DefaultHeadway, 'pygobject', 'library', **paced),
               {'redis-py': run(LocalRedis, 'redis-py', 'redis', **paced)})
+    yield row('python', '`publish()` of the Python package', 1.5, run(DefaultHeadway, 'package', 'library', **paced),
+              {'redis-py': run(LocalRedis, 'redis-py', 'redis', **paced)})
+    yield row('await', '`await publish()` of the Python package', 1.5, run(DefaultHeadway, 'package-asyncio', 'library', **paced),
+              {'redis-py': run(LocalRedis, 'redis-py-asyncio', 'redis', **paced)})
     yield row('durable', 'a durable `publish()`', 2.3, run(on_disk, 'library', **paced), synced('xadd', **paced))
     yield row('durable-burst', 'a durable burst of `publish_async()`', 4.5, run(on_disk, 'async'), synced('xadd-pipelined'))
     yield row('subscribers', 'single events to 100 subscribers', 1.3, run(DefaultHeadway, 'library', 'library', **many),
@@ -256,6 +260,9 @@ def durable_rows():
               {storage: dbus(lambda storage=storage: durable.Durable(storage), 'headway', '--publish=publisher', '--window=16384',
                              '--bytes=200')
                for storage in ('durable', 'memory')}, (rate, 'server_cpu_per_million_s'))
+    yield Row('durable-import', '100 000 events of 200 B in one request, with and without keys; a pipeline to Redis streams',
+              {**{name: functools.partial(durable.importing, has_keys=name == 'keyed') for name in ('keyed', 'plain')},
+               **{kind: functools.partial(durable.importing_into_redis, kind=kind) for kind in REDIS_KINDS}}, (rate,))
     yield Row('durable-buses', '64 publishers that wait, on one durable bus and on 64',
               {f'buses-{n}': lambda scale, n=n: durable.waiting(scale, 64, n) for n in (1, 64)}, (rate, 'p99_us', 'slowest_us'),
               [Goal('Slowest reply with 64 durable buses vs. 1', ratio('slowest_us', 'buses-64', 'buses-1'), '<= 3')])

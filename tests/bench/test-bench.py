@@ -102,7 +102,8 @@ def goals_compare_what_ran_in_the_same_round(_build):
 def real_rows(build):
     """Runs real servers and generators."""
     wanted = ('publish-http', 'stalled', 'publish-streamed', 'dbus-handler-1', 'history-topic', 'history-pages', 'fairness-flood',
-              'python-publish', 'dbus-flood', 'cost-burst', 'cost-durable', 'cost-subscribers', 'cost-pages')
+              'python-publish', 'dbus-flood', 'cost-burst', 'cost-durable', 'cost-subscribers', 'cost-pages', 'cost-await',
+              'durable-import')
     with tempfile.TemporaryDirectory() as folder:
         done = subprocess.run([sys.executable, os.path.join(HERE, 'bench.py'), f'--build={build}', '--keep-dirty', f'--output={folder}',
                                '--seconds=0.05',

@@ -10,6 +10,7 @@
 /* wait-load SECONDS REQUEST ANSWER FD…: each inherited socket is a publisher, which sends REQUEST
  * and waits for a line that begins with ANSWER, again and again. Prints one line of JSON.
  * Each time, random letters stand for the `xxx…` in REQUEST, so that no two events are alike.
+ * A counter stands for the start of `kkk…`, if there is one, which makes a new idempotency key.
  */
 
 #define WARM_US (300 * 1000)
@@ -28,15 +29,19 @@ typedef struct
   gsize length;
   char *data; /* within `text` */
   gsize data_length;
+  char *key; /* nullable: within `text` */
 } Request;
 
 static void
 send_request (Publisher *self, Request *request)
 {
   static gsize next;
+  static guint n_sent;
 
   next = (next + request->data_length) % (sizeof letters - request->data_length);
   memcpy (request->data, letters + next, request->data_length);
+  if (request->key != NULL)
+    request->key[g_snprintf (request->key, sizeof "12345678", "%08x", n_sent++)] = 'k';
   self->sent_us = g_get_monotonic_time ();
   if (write (self->fd, request->text, request->length) != (gssize) request->length)
     g_error ("cannot send");
@@ -65,7 +70,8 @@ main (int argc, char **argv)
   g_autofree Publisher *publishers = g_new0 (Publisher, argc);
   g_autoptr (GArray) waits = g_array_new (FALSE, FALSE, sizeof (int));
   char *data = strstr (argv[2], "xxxxxxxx");
-  Request request = { argv[2], strlen (argv[2]), data, strspn (data, "x") };
+  Request request = { argv[2], strlen (argv[2]), data, strspn (data, "x"),
+                      strstr (argv[2], "kkkkkkkkk") };
   double seconds = g_ascii_strtod (argv[1], NULL);
   gint64 start_us = g_get_monotonic_time () + WARM_US;
   int poller = epoll_create1 (EPOLL_CLOEXEC);
