@@ -3,6 +3,8 @@
 
 #include "engine/watch/name-clashes.h"
 
+/* Bounds the memory. A clash is missed if its name has been forgotten to make room, and all further
+ * clashes are missed once this many names have been reported. */
 #define NAMES_MAX 256
 
 typedef struct
@@ -21,7 +23,8 @@ entry_free (gpointer data)
   g_free (self);
 }
 
-/* Returns: (transfer full): @path as UTF-8 on one line. */
+/* Returns: (transfer full): @path as UTF-8 without ASCII control characters. A file name may
+ * contain a newline, which would otherwise start a false line in the journal. */
 static char *
 dup_printable (const char *path)
 {
