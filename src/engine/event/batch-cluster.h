@@ -5,12 +5,16 @@
 
 G_BEGIN_DECLS
 
-/* The part of a batch that only the leader of a cluster bus needs. */
+/* The part of a batch that only the leader of a cluster bus needs. Events and requests can reach
+ * the leader out of order. These numbers tell it whether the event was sent before a request to
+ * cancel events or jobs, which must not remove later ones; see is_older() in timed/schedule.c. */
 typedef struct
 {
-  /* If not 0, the batch was a row of an inbox, which this database transaction has inserted. */
+  /* If not 0, the event comes from the inbox, the table into which applications publish from SQL,
+   * and this is the id of the PostgreSQL transaction that inserted its row. */
   guint64 transaction;
-  /* If not 0, the number of the forwarded call that has brought the batch to the leader. */
+  /* If not 0, the event is to be scheduled, and this is the number of the call that forwarded it to
+   * the leader. Each machine numbers its calls in ascending order. */
   guint64 delivery;
 } HwBatchCluster;
 

@@ -8,9 +8,13 @@ G_BEGIN_DECLS
 /* The part of a batch that only consumer groups need. */
 typedef struct
 {
-  /* The batch has reports of jobs; publishing them frees more of the budget than it takes. */
+  /* The events are a group's reports about its jobs, for the bus that `report-to` names. Publishing
+   * them frees more of the budget than it takes, so a queue accepts them up to the full budget
+   * (HW_PRIORITY_LEASE). If a required handler leaves without a verdict, they are tried again. */
   gboolean has_reports;
-  gboolean is_reserved; /* the batch counts as backlog; see hw_backlogs_reserve() */
+  /* The events already count as backlog on their way into the log, so that later publishes are not
+   * promised the same room. The bus undoes hw_backlogs_reserve() when it answers the batch. */
+  gboolean is_reserved;
 } HwBatchJobs;
 
 G_END_DECLS

@@ -5,7 +5,9 @@
 
 G_BEGIN_DECLS
 
-/* The part of a batch that only scheduled events need. For other batches, all of it is zero. */
+/* The part of a batch that scheduled events need. The members up to `is_volatile` are for a batch
+ * that schedules an event, and the rest for the batch that publishes the event when it is due. For
+ * other batches, all of it is zero, except that a row of a cluster's inbox uses `ends_record`. */
 typedef struct
 {
   /* If this is not 0, the batch has one event, which is scheduled for this time, in milliseconds
@@ -15,19 +17,24 @@ typedef struct
   /* owned, nullable: the event recurs at the times of this expression, from which the schedule sets
    * `at_ms`; requires `replaces` */
   char *cron;
-  char *time_zone;      /* owned, set with `cron` */
-  gboolean is_delayed;  /* `at_ms` was computed from the wall clock of this machine */
+  char *time_zone; /* owned, set with `cron` */
+  /* `at_ms` was computed from a delay and the wall clock of this machine. A cluster therefore
+   * converts it to the clock of the database. */
+  gboolean is_delayed;
   gboolean replaces;    /* the batch's key names a scheduled event, which this event replaces */
-  gboolean is_volatile; /* the event is scheduled on a bus in memory; the engine sets this */
+  gboolean is_volatile; /* set by the engine to tell the publisher that the bus is in memory */
 
   gboolean is_due; /* the event was scheduled and is now due; all such batches keep their order */
   /* Owned, nullable: the name of a record of the log that is deleted in the same commit as the
-   * batch. A row of a cluster's inbox is deleted in the same way. */
+   * batch, so that a crash cannot repeat the event. The name may also stand for a row of a
+   * cluster's inbox. */
   char *ends_record;
-  /* owned, nullable: if set, the record gets this text instead of being deleted */
+  /* Owned, nullable: for a recurring event, the text of its next occurrence. The record
+   * `ends_record` then gets this text instead of being deleted. */
   char *next_record;
   /* Borrowed, nullable: the scheduled event that this batch publishes. Its account has already been
-   * charged for its key and its retained value, so they need no further room in the budget. */
+   * charged for its key and its retained value, so they need no further room in the budget. NULL
+   * for a recurring event, which stays in the schedule. */
   const HwEvent *prepaid;
 } HwBatchSchedule;
 

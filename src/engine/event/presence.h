@@ -8,14 +8,20 @@ G_BEGIN_DECLS
 /**
  * HwPresence:
  *
- * Stands for a D-Bus connection, a stream of lines or a polling HTTP client, so that its transient
- * values can end with it. The adapter creates it, and gives each batch a reference.
+ * Stands for a publisher that is still there: a D-Bus connection, a stream that publishes one event
+ * per line, or a polling HTTP client. The publisher's transient values are retained values that are
+ * removed when its presence ends. The adapter creates the presence. The batches that publish such
+ * values hold references to it, and so does timed/expiry.c for each value.
  */
 typedef struct
 {
-  HwCaller caller; /* owns its standing, has no principal */
+  /* The publisher's permissions, kept so that its values can be removed when it may no longer
+   * publish them. It owns its standing, and has no principal. */
+  HwCaller caller;
+  /* A batch can enter the log after its presence has ended. Its transient values are then removed
+   * without waiting for a hook. */
   gboolean has_ended;
-  GHookList watchers; /* are called once, when the presence ends */
+  GHookList watchers; /* a hook for each transient value, called once, when the presence ends */
 } HwPresence;
 
 HwPresence *hw_presence_new (const HwCaller *caller);
