@@ -57,7 +57,7 @@ from ._types import (
 QUEUE = {"storage": "persistent", "whenFull": "refuse", "keepBytes": 128 << 20}
 CLOSING_ATTEMPTS = 25
 WAIT_MAX = 30  # seconds of one long poll, which is less than the usual timeout of a proxy
-WAIT_SLACK = 5
+WAIT_SLACK = 5  # seconds by which the answer to a long poll may be late
 IDS_MAX = 300  # in one URL; proxies commonly accept 8 KiB
 _LONG_POLL = re.compile(r"^/presences/|/take(\?|$)|[?&]wait=")
 

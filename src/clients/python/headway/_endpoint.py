@@ -122,6 +122,7 @@ def _load_trust(ca_file: str | os.PathLike[str] | None) -> ssl.SSLContext:
 
 
 def _is_from_headwayd(answer: Answer) -> bool:
+    # An error in answer to HEAD has no body to inspect, so its content type has to do.
     is_head = not answer.body and answer.headers.get("content-length", "0") != "0"
     if answer.status < 300 or is_head:
         kind = answer.headers.get("content-type", "")

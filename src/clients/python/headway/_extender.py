@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The thread of a worker that keeps the lease of each job until its outcome is confirmed, however
-long that takes.
+"""The thread of a worker that extends the lease of each job until headwayd has confirmed the job's
+outcome, however long that takes.
+
+It also reports the progress of running jobs, and interrupts those that were cancelled or have lost
+their leases.
 """
 from __future__ import annotations
 
@@ -17,8 +20,8 @@ from ._types import Error, Json, log
 class Extender:
     def __init__(self, group: Group, leases: Leases) -> None:
         self.group, self.leases = group, leases
-        # A request that gets stuck must time out early enough for another one to be sent before the
-        # leases run out.
+        # A stuck request times out after a quarter of the lease, within these bounds, so that
+        # another one can be sent before the leases run out.
         self.timeout = min(max(group.lease_ms / 4000, 1), TIMEOUT)
         self.connection = connect(group.endpoint)
         self.is_over = threading.Event()
@@ -34,20 +37,25 @@ class Extender:
             except Error as error:
                 if not has_failed and not self.is_over.is_set():
                     log.warning("cannot extend leases: %s; trying again", error)
-                # A longer pause could let a lease run out after headwayd is back.
+                # There is no backoff, because a lease could run out during a long pause even though
+                # headwayd is back.
                 pause, has_failed = error.retry_after or period, True
 
     def end(self, thread: threading.Thread) -> None:
-        """Returns when `thread` has left run()."""
+        """Aborts the current request, and returns when `thread` has left run().
+
+        The abort is repeated, because the thread may be about to open a new connection.
+        """
         self.is_over.set()
         while thread.is_alive():
             self.connection.shut_down(socket.SHUT_RDWR)
             thread.join(TICK)
 
     def _send(self, progress: Values) -> Json | None:
-        """Extends the leases and reports `progress`. Returns None after a final refusal.
+        """Extends the leases of the receipts in `progress`, and reports their values.
 
-        Raises an error only if the request is worth repeating, as it is or without the progress.
+        Raises an error only if the request is worth repeating, as it is or without the values. At
+        any other error, it calls Leases.give_up() and returns None.
         """
         try:
             answer: Json = self.group.post(
@@ -66,9 +74,9 @@ class Extender:
     def _extend(self) -> None:
         leases = self.leases
         with leases.lock:
-            # Only the jobs in this copy may be interrupted. The answer says nothing about a job
-            # that starts during the request, even if that job has the same receipt as an outcome
-            # that has just been delivered.
+            # Only the jobs in this copy may be interrupted. During the request, a job can be
+            # released and taken again with the same receipt. The answer may then list that receipt
+            # as expired, which does not apply to the new lease.
             jobs = dict(leases.running)
             values = [(receipt, job._progress or b"") for receipt, job in jobs.items()]
             values += [(receipt, b"") for receipt in leases.unconfirmed.difference(jobs)]
@@ -84,7 +92,9 @@ class Extender:
             if answer is not None:
                 ended = answer["expired"] + answer["cancelled"]
                 with leases.lock:
+                    # An ended job in `held` becomes due now, so that the settler releases it.
                     leases.held.update((receipt, 0) for receipt in ended if receipt in leases.held)
+                    # The warning is only for jobs that still run, and is given once for each.
                     expired = [
                         job
                         for job in filter(None, map(jobs.get, answer["expired"]))

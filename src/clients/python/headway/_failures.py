@@ -1,5 +1,9 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Classifies the exception of a handler, and turns it into the nack that fails the attempt."""
+"""Classifies the exception of a job's handler, and turns it into a nack.
+
+The handler is the function that the program has passed to work(). A nack (negative acknowledgment)
+is the request with which a worker fails or postpones a job.
+"""
 from __future__ import annotations
 
 import asyncio
@@ -11,7 +15,9 @@ import traceback
 
 from ._types import Json, PermanentFailure, Postpone, Retry
 
-REASON_MAX = 8192  # characters; headwayd keeps the start and the end of a longer reason too
+# The most characters of the reason or the stack in a nack. headwayd shortens both further, and like
+# _shorten() it keeps their start and their end.
+REASON_MAX = 8192
 CAUSES_MAX = 16
 # The most characters of one frame or message in a traceback, so that a long message leaves room for
 # the frames.
@@ -27,11 +33,12 @@ _STOP_STATUSES = {
 
 
 def is_deliberate(error: BaseException) -> bool:
+    """Returns whether the handler has raised `error` to choose what happens to its job."""
     return isinstance(error, (PermanentFailure, Postpone, Retry))
 
 
 def _with_causes(error: BaseException) -> list[BaseException]:
-    """Returns `error` and the causes and group members that its traceback would show.
+    """Returns `error`, its causes and the members of exception groups, as a traceback shows them.
 
     For a deliberate exception, such as Retry, only a cause that was named with `from` is followed.
     """
@@ -46,6 +53,7 @@ def _with_causes(error: BaseException) -> list[BaseException]:
             if error.__suppress_context__ or is_deliberate(error)
             else error.__context__
         )
+        # The class is recognized by its name, because Python 3.10 has it only as a backport.
         members = (
             getattr(error, "exceptions", ())
             if any(kind.__name__ == "BaseExceptionGroup" for kind in type(error).__mro__)
@@ -58,7 +66,8 @@ def _with_causes(error: BaseException) -> list[BaseException]:
 def tells_of_stop_signal(error: BaseException) -> bool:
     """Returns whether `error` suggests that a stop signal has ended a child process of the handler.
 
-    The same signal may be on its way to the worker too.
+    The same signal may be on its way to the worker, in which case the job should not lose an
+    attempt. A process pool reports a killed child as BrokenExecutor, without naming the signal.
     """
     return any(
         cause.returncode in _STOP_STATUSES
@@ -84,6 +93,7 @@ def _describe(error: BaseException) -> str:
     if isinstance(error, subprocess.CalledProcessError) and isinstance(error.stderr, (str, bytes)):
         end = error.stderr[-STDERR_MAX:]
         text = f'{text}\n{end if isinstance(end, str) else end.decode(errors="replace")}'.rstrip()
+    # For a deliberate exception, the reason is the message alone, without the name of the class.
     return text.partition(": ")[2] or text if is_deliberate(error) else text
 
 
@@ -108,6 +118,7 @@ def _format_stack(error: BaseException) -> str:
 
 
 def to_nack(error: BaseException) -> Json:
+    """Returns the members of the nack. With `release`, headwayd does not count the attempt."""
     text = (
         error.reason
         if isinstance(error, Postpone)

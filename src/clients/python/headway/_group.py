@@ -12,8 +12,8 @@ from ._http import Connection
 from ._protocol import Request, bus_path
 from ._types import Duration, Error, Json, encode, to_ms
 
-TAKE_MAX = 1024
-EXTEND_MAX = 256  # jobs that fit into a request with their progress
+TAKE_MAX = 1024  # the most jobs that one take asks for
+EXTEND_MAX = 256  # the most jobs that fit into one extension with their progress
 TIMEOUT = 10  # seconds until a request that does not wait for jobs is repeated
 TICK = 0.05  # seconds between two checks of a condition that has to be polled
 
@@ -53,6 +53,7 @@ class Group:
         self.endpoint, self.bus, self.name, self.path = endpoint, bus, name, bus_path(bus, name)
         worker = f'{socket.gethostname().encode("ascii", "replace").decode()[:64]}:{os.getpid()}:{uuid.uuid4().hex[:6]}'
         self.lease_ms = to_ms("lease", lease)
+        # The members that name this worker and its lease in each take and each extension.
         self.identity: Json = {"worker": worker, "leaseMs": self.lease_ms}
         self.period = min(1, self.lease_ms / 4000) or 1  # seconds between two extensions
 

@@ -35,11 +35,13 @@ serve(int(sys.argv[1]))"""
 
 
 class Keeper:
-    """Starts the child when it is first needed, restarts it if it dies, and tells it the receipts.
+    """Tells the child which leases to extend, and starts it when it is first needed.
 
-    `settings` returns the arguments of an Endpoint. They include the token, so they go through the
-    pipe instead of the command line. `settings` is a function because the address is final only
-    after the first connection.
+    Nothing watches the child. If it dies, it is replaced at the next change of the receipts.
+
+    `settings` returns the address, the token and the CA file for the child's Endpoint. The token is
+    a secret, so they go through the pipe instead of the command line. `settings` is a function
+    because the address is final only after the first connection.
     """
 
     def __init__(self, settings: Callable[[], tuple[str, str, str | None]]) -> None:
@@ -68,14 +70,17 @@ class Keeper:
             rest = rest[os.write(self.pipe, rest) :]
 
     def _tell(self, group: Group, action: str, receipts: list[str]) -> None:
+        """Sends a change to the child. Without a living child, it starts one instead, which gets
+        all current receipts.
+        """
         with contextlib.suppress(BrokenPipeError):
             if self.child is not None:
                 return self._write([group.path, group.identity, action, receipts])
         try:
             self._spawn()
         except OSError as error:
-            # The warning gets its own thread, because a log handler must not run under the locks
-            # that are held here.
+            # The warning gets its own thread, because a log handler may call into this package,
+            # and this thread holds both `lock` and the lock of the Leases.
             start_thread(
                 warn_once,
                 f"cannot start the process that extends leases, so a task that blocks the interpreter may run twice: {error}",
@@ -84,7 +89,7 @@ class Keeper:
     def _spawn(self) -> None:
         if self.child is not None:
             os.close(self.pipe)
-            self.child.poll()
+            self.child.poll()  # reaps the dead child
             self.child = None
         reader, self.pipe = os.pipe()
         try:
@@ -109,6 +114,7 @@ def _is_suspended(pid: int) -> bool:
     It may never continue, so its leases are left to run out and its jobs go to other workers.
     """
     try:
+        # The state follows the command name, which is in parentheses and may itself contain ")".
         return pathlib.Path(f"/proc/{pid}/stat").read_bytes().rpartition(b")")[2].split()[0] == b"T"
     except (OSError, IndexError):
         return False
@@ -118,8 +124,10 @@ class _Child:
     def __init__(self, endpoint: Endpoint, parent: int) -> None:
         self.connection, self.parent = connect(endpoint), parent
         self.lock = threading.Lock()
-        # Maps the path of a group and the name of a worker to its identity and its receipts.
+        # Maps (path of a group, name of a worker) to that worker's Group.identity and receipts.
         self.members: dict[tuple[str, str], tuple[Json, set[str]]] = {}
+        # The seconds between two extensions: a quarter of the lease, which is the same for all
+        # queues of Celery. It comes with the first change, so run() waits for `has_changed`.
         self.period = 1.0
         self.has_changed = threading.Event()
 
@@ -164,6 +172,7 @@ class _Child:
 
 
 def serve(parent: int) -> None:
+    """The main function of the child. It skips a line that the parent's death has cut off."""
     lines = (decode(line) for line in sys.stdin.buffer if line.endswith(b"\n"))
     if (settings := next(lines, None)) is not None:
         child = _Child(Endpoint(*settings), parent)

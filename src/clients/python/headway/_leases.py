@@ -94,7 +94,8 @@ class Leases:
         self.unconfirmed: set[str] = set()
         self.acks: collections.deque[tuple[str, bytes]] = collections.deque()
         # Outcomes that need a request each: nacks, and results that headwayd may refuse. An item is
-        # (receipt, members of the nack, result). It occupies a slot, so these cannot pile up.
+        # (receipt, members of the nack, result), where empty members mean an acknowledgment. Each
+        # item occupies a slot, so they cannot pile up.
         self.singles: collections.deque[tuple[str, Json, bytes]] = collections.deque()
         # An older headwayd cannot postpone a job, so the worker keeps the lease and releases the
         # job when it is due. This maps the receipts of such jobs to their due times, by
@@ -123,6 +124,7 @@ class Leases:
         return self.phase is not Phase.READY or self.slots.count_free() <= 0
 
     def add_outcome(self, receipt: str, nack: Json | None, result: bytes = b"") -> None:
+        """Queues an outcome for delivery. Without `nack`, it is an acknowledgment."""
         self.unconfirmed.add(receipt)
         if nack is None:
             self.acks.append((receipt, result))
@@ -141,9 +143,11 @@ class Leases:
         return is_running
 
     def confirm(self, receipts: list[str]) -> None:
+        """Notes that headwayd has answered these outcomes, so their leases are no longer kept."""
         with self.lock:
             self.unconfirmed.difference_update(receipts)
-            # A job that was released has the same receipt when it is taken again.
+            # A released job has the same receipt when it is taken again, so it may be running
+            # already, and then its new lease has to be kept.
             self.owner.forget([receipt for receipt in receipts if receipt not in self.running])
 
     def pop_acks(self) -> Values:
@@ -151,6 +155,7 @@ class Leases:
         size = 0
         while self.acks and size < BODY_MAX_BYTES and len(acks) < TAKE_MAX:
             acks.append(self.acks.popleft())
+            # A request can have the receipt twice: in the list, and as the key of its result.
             size += 2 * len(acks[-1][0]) + len(acks[-1][1]) + 8
         return acks
 

@@ -25,7 +25,7 @@ from ._types import Duration, Error, Json, encode_and_warn, log, to_ms
 
 BUFFER_EVENTS, BUFFER_BYTES = 8192, 4 << 20
 BATCH_EVENTS, BATCH_BYTES = 4096, 1 << 20
-JOIN_BYTES = 64 << 10
+JOIN_BYTES = 64 << 10  # the most text that a pipe joins into one event
 # Seconds between the starts of two batches that no call waits for. Each batch has an idempotency
 # key, and at this pace the keys of ten minutes stay below the 65 536 that a bus keeps.
 BATCH_INTERVAL = 0.01
@@ -57,11 +57,11 @@ class Pipe:
         self.join = 0 if join is None else to_ms("join", join) / 1000
         event = _to_event(topic, None, options)
         del event["data"]
-        self.head = encode_and_warn(event)[:-1]
+        self.head = encode_and_warn(event)[:-1]  # without the closing brace, so data can follow
         self.held: list[str] = []  # the strings to join
         self.held_bytes = 0
         self.due = -math.inf  # by time.monotonic(); until then, strings are held
-        self.last: Entry | None = None
+        self.last: Entry | None = None  # the latest event of this pipe
         self.is_ended = False
         self.error: Error | None = None
         self.on_failure: Callable[[], object] = lambda: None
@@ -312,6 +312,7 @@ class Outbox:
         self.holders.pop(pipe, None)
 
     def is_settled(self, entry: Entry | None) -> bool:
+        """Returns whether `entry` has left the queue: it is published, failed or dropped."""
         return entry is None or not self.entries or entry.number < self.entries[0].number
 
     def has_room(self, entry: Entry | None) -> bool:

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Requests, answers and the rules for repeating a request, without sockets.
 
-A call is a generator. It yields a Request and gets the Answer, or has an Error thrown in, or it
-yields a number of seconds to sleep. The blocking and the asyncio client differ only in how they
-carry out these two steps.
+Each operation of a client is a Call: a generator that yields either a Request to send or a number
+of seconds to sleep. The blocking client carries out these steps with carry_out(), and the asyncio
+client with carry_out_async(), so the operations are written only once.
 """
 from __future__ import annotations
 
@@ -24,8 +24,9 @@ T = TypeVar("T")
 
 _NAME = re.compile(r"[A-Za-z0-9._~-]{1,255}")
 
-BACKOFF_MIN, BACKOFF_MAX = 0.1, 3.0
-# seconds; with less time left, a further attempt would only hide the error of the last one
+BACKOFF_MIN, BACKOFF_MAX = 0.1, 3.0  # seconds
+# No further attempt is planned with fewer seconds left until the deadline. It would probably time
+# out, and that timeout would hide the error of the previous attempt.
 ATTEMPT_MIN = 0.1
 
 
@@ -36,17 +37,18 @@ class Request:
     body: bytes = b""
     headers: Mapping[str, str] = dataclasses.field(default_factory=dict)
     timeout: float = 30  # seconds of silence after which the connection counts as lost
-    is_repeatable: bool = True  # whether it does no harm if it takes effect twice
-    # seconds for which it is repeated, if not the client's `retry_for`
+    is_repeatable: bool = True  # whether the request may safely take effect twice
+    # The seconds for which a failed request is repeated. None stands for the client's `retry_for`.
     patience: float | None = None
-    deadline: float = math.inf  # by time.monotonic(), for all its attempts
+    deadline: float = math.inf  # for all attempts together, by time.monotonic()
     is_long_poll: bool = False
-    # the same without waiting, for a client that has too many long polls
+    # For a long poll: the same request in a form that headwayd answers at once. The pool sends it
+    # instead if all connections for long polls are in use.
     fallback: Request | None = None
-    was_in_doubt: bool = False  # an attempt that failed may have taken effect
+    was_in_doubt: bool = False  # whether a failed attempt may have taken effect
 
     def time_left(self) -> float:
-        """Seconds for the next step on the connection."""
+        """Returns the seconds that the next connect, read or write may take, possibly below 0."""
         return (
             self.timeout
             if self.deadline == math.inf
@@ -71,13 +73,13 @@ class Answer:
             ) from None
 
 
-# What the methods of a client are made of. A Request comes back as a successful Answer, or as an
-# Error.
+# After yielding a Request, a Call is sent the Answer if its status is a success. Otherwise an Error
+# is raised at the `yield`.
 Call = Generator[Union[Request, float], Answer, T]
 
 
 def check_name(kind: str, name: str) -> str:
-    """Only valid names reach a URL, where a slash or ".." would select another route."""
+    """Refuses an invalid name, because in a URL a slash or ".." would select another route."""
     if not isinstance(name, str) or not _NAME.fullmatch(name) or name in (".", ".."):
         raise Error(
             f"{name!r} is not a valid {kind} name; expected letters, digits and ._~-",
@@ -93,7 +95,7 @@ def bus_path(bus: str, group: str | None = None) -> str:
 
 
 def with_query(path: str, parameters: Mapping[str, Any]) -> str:
-    """Leaves out None and False, and repeats a parameter for each item of a list."""
+    """Appends `parameters` to `path`, except None and False. A list repeats its parameter."""
     pairs = {
         name: 1 if value is True else value
         for name, value in parameters.items()
@@ -115,7 +117,10 @@ def to_members(options: Mapping[str, Any]) -> Json:
 
 
 def is_idempotent(method: str, target: str) -> bool:
-    """A PUT to a topic publishes an event."""
+    """Returns whether a request may safely take effect twice.
+
+    A PUT to a topic may not, because each one publishes an event.
+    """
     return method in ("GET", "HEAD") or (
         method == "PUT" and not re.match(r"/bus/[^/]+/topics/", target)
     )
@@ -154,22 +159,34 @@ def to_error(answer: Answer) -> Error:
     error.retry_after = (
         delay_ms / 1000 if isinstance(delay_ms, (int, float)) else parse_retry_after(answer.headers)
     )
-    # A proxy cannot know how far the request got, and neither can headwayd when its disk fails.
+    # After a 5xx, the request may have taken effect: a proxy cannot know how far it got, and
+    # neither can headwayd when its disk fails. Only 501 (not supported) is a clear refusal.
     error.in_doubt = answer.status >= 500 and answer.status != 501
     return error
 
 
 def is_error_of_headwayd(error: Error) -> bool:
-    """Some proxies have errors in JSON too, but with other members."""
+    """Returns whether `error` comes from headwayd and not from a proxy.
+
+    Some proxies also report errors in JSON, but with other members.
+    """
     return all(isinstance(error.details.get(name), str) for name in ("error", "code"))
 
 
 def is_closed(error: Error) -> bool:
-    """Whether the bus is closed or missing. The status cannot tell, because a proxy has 404 too."""
+    """Returns whether the bus is closed or missing.
+
+    It checks the code instead of the status, because a proxy can answer with 404 too.
+    """
     return error.code in ("closed", "session_not_found")
 
 
 def is_temporary(error: Error) -> bool:
+    """Returns whether the failed request is worth repeating after a pause.
+
+    A full bus or quota does not count, unless its scope is "connection", which means that headwayd
+    has no connection free.
+    """
     if error.status == 429:
         return (
             error.code not in ("bus_full", "quota_exceeded")
@@ -181,25 +198,32 @@ def is_temporary(error: Error) -> bool:
 class Backoff:
     """The pauses between attempts.
 
-    Jitter keeps clients that failed together from returning together.
+    Jitter keeps clients that failed together from retrying together. `delay` is 0 until the first
+    failure. Callers reset it after a success, and check it to warn only once for each outage.
     """
 
     def __init__(self) -> None:
         self.delay = 0.0
 
     def next(self, error: Error | None = None, asked: float | None = None) -> float:
+        """Returns the seconds until the next attempt.
+
+        A pause that the server has asked for, in `error` or as `asked`, replaces the doubled delay.
+        """
         self.delay = min(max(2 * self.delay, BACKOFF_MIN), BACKOFF_MAX)
         return (error and error.retry_after or asked or self.delay) * random.uniform(1, 1.1)
 
 
 def _deliver(request: Request, retry_for: float) -> Call[Answer]:
+    """Sends `request`, and repeats it after temporary failures until its time is up."""
     patience = retry_for if request.patience is None else request.patience
     backoff, deadline = Backoff(), request.deadline - ATTEMPT_MIN
     while True:
         try:
             return (yield request)
         except Error as error:
-            # A refusal of a later attempt says nothing about an earlier one.
+            # Once an attempt may have taken effect, the request stays in doubt, because the refusal
+            # of a later attempt says nothing about the earlier one. A GET has no effect.
             in_doubt = request.was_in_doubt = error.in_doubt = request.method != "GET" and (
                 request.was_in_doubt or error.in_doubt
             )
@@ -219,11 +243,12 @@ def _deliver(request: Request, retry_for: float) -> Call[Answer]:
 
 
 def with_retries(call: Call[T], retry_for: float, timeout: float = math.inf) -> Call[T]:
-    """Repeats each request of `call` after a temporary failure, for up to `retry_for` seconds from
-    the first one.
+    """Repeats each request of `call` after a temporary failure, for up to `retry_for` seconds after
+    that request has first failed.
 
-    `timeout` bounds the whole call. One that waits for jobs has a timeout of its own, which a
-    silent headwayd can exceed by this.
+    `timeout` bounds the whole call, except for the long polls that wait for jobs to finish, which
+    are the requests with a `fallback`. Each of those gets its waiting time plus `timeout`. Its
+    waiting time is the difference between its own timeout and that of its fallback.
     """
     deadline = time.monotonic() + timeout
     try:

@@ -105,6 +105,7 @@ class Publisher:
         self._sender, self._outbox = sender, sender.outbox
 
     def __enter__(self) -> Publisher:
+        # The end of the block flushes, so send() need not wait in ThreadSender.confirm().
         self._sender.patience = 0
         return self
 
@@ -140,6 +141,7 @@ class Publisher:
         """
         lock, losses = self._sender.lock, self._outbox.losses
         with losses.awaited(), lock:
+            # A program that flushes does not need send() to wait in ThreadSender.confirm().
             self._sender.patience = 0
             last = self._outbox.release_all()
             self._sender.wait_for(lambda: self._outbox.is_settled(last))

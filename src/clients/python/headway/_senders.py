@@ -86,7 +86,7 @@ def _adopt(outbox: Outbox, send: Send) -> None:
     if outbox.pid == os.getpid() and not outbox.is_idle():
         sender = ThreadSender(outbox, send)
         with sender.lock:
-            sender.wait_for(lambda: True)
+            sender.wait_for(lambda: True)  # only starts the thread
 
 
 os.register_at_fork(after_in_child=_leave_events_to_parent)

@@ -27,7 +27,8 @@ def _cannot_take_stack(error: Error, nack: Json) -> bool:
 class Settler:
     """Delivers the outcomes in the Leases, and repeats the requests that fail.
 
-    When the worker stops, the settler gives up `retry_for` seconds after the last job has ended.
+    When the worker stops, the settler repeats failing requests for `retry_for` seconds after the
+    last job has ended, and then drops the remaining outcomes.
     """
 
     def __init__(self, group: Group, leases: Leases, retry_for: float) -> None:
@@ -100,6 +101,10 @@ class Settler:
                 raise
 
     def _send_single(self) -> None:
+        """Delivers the first outcome in `singles`, or changes it into one that headwayd accepts.
+
+        That item is used without the lock, because other threads only append to the queue.
+        """
         leases = self.leases
         if not leases.singles:
             return

@@ -131,6 +131,7 @@ class Subscription:
             position = fields[b"id"].decode() if b"id" in fields else self.position
             if b"data" in fields:
                 envelope = decode(fields[b"data"])
+                # In a fair stream, `id` is the position to resume from, and `seq` the event's id.
                 if "seq" in envelope:
                     envelope["id"] = envelope["seq"]
                 position = self._choose_position(envelope, position)

@@ -43,7 +43,9 @@ class _Reader:
         self.connection: Connection | None = None
         self.pid = 0  # of the process that has connected
         self.is_stopped = False
-        self.alarm = new_queue()  # ends a pause of the reading thread
+        # Wakes the reading thread, which waits before it reconnects, and in _serve() until its
+        # last list of events has been taken.
+        self.alarm = new_queue()
         self.results = new_queue()  # lists of events, an exception, or None for the end
 
     def stop(self) -> None:

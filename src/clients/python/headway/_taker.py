@@ -127,7 +127,8 @@ class Taker:
     def _prepare(self, is_drained: bool) -> tuple[Json, Values] | None:
         """Waits until a take is due, and returns its members and acknowledgments.
 
-        Returns None at a stop.
+        Returns None at a stop. `is_drained` says that the previous take got fewer jobs than it
+        asked for. Only then may this take be a poll, which waits for jobs.
         """
         leases, slots = self.leases, self.leases.slots
         with leases.lock:
@@ -151,6 +152,7 @@ class Taker:
             "max": wanted,
             "waitMs": self.poll_ms if is_poll else 0,
         }
+        # A receipt with a result is sent only in `results`, which acknowledges it too.
         if plain := [receipt for receipt, result in acks if not result]:
             members["ack"] = plain
         return members, acks

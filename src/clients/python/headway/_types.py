@@ -237,6 +237,7 @@ _encoder = json.JSONEncoder(
     ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_to_json
 )
 _decoder = json.JSONDecoder()
+# Matches a key that may have been a number, a boolean or None before it was encoded.
 _CONVERTED_KEY = re.compile(rb'[{,]"(-?[0-9][0-9.e+-]*|true|false|null)":')
 
 
@@ -282,7 +283,7 @@ def decode(text: bytes) -> Any:
         return value if end == len(string) else _decoder.decode(string)
     except ValueError:
         # Python refuses to convert very long integers, and one such event must not stop its readers
-        # for good.
+        # for good. 640 digits is the lowest limit that a program can set.
         return json.loads(
             text,
             parse_int=lambda digits: int(digits) if len(digits) <= 640 else decimal.Decimal(digits),

@@ -164,6 +164,9 @@ class Worker:
     def await_signals(self, seconds: float) -> None:
         """Returns when a stop is requested, or else after `seconds` and after the thread of run()
         has handled its pending signals.
+
+        Python handles signals only in the main thread. Without this wait, a job that a stop signal
+        has made fail could be judged before the worker knows of the stop, and lose an attempt.
         """
         deadline = time.monotonic() + seconds
         while not self.should_stop() and time.monotonic() < deadline:
