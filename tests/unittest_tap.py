@@ -1,5 +1,10 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Runs the unittest cases of a script and prints TAP, with how long each took."""
+"""The TAP runner of the Python tests.
+
+main() runs the unittest cases of a script, and run_functions() runs cases that are plain
+functions. Both print how long each case took. A script that only collects problems, as the
+linters do, reports them through Tap.
+"""
 
 from __future__ import annotations
 
@@ -8,9 +13,49 @@ import sys
 import time
 import traceback
 import unittest
+from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
-from support.sizes import is_selected
+from support.sizes import IS_LONG, is_selected
+
+PROBLEMS_MAX = 100  # that are printed for one check
+
+
+class Tap:
+    """Prints one line per check; `finish` prints the plan and returns the exit status."""
+
+    def __init__(self) -> None:
+        self.count = 0
+        self.failed = 0
+
+    def report(self, text: str, has_passed: bool = True) -> None:
+        self.count += 1
+        self.failed += not has_passed
+        print(f"{'ok' if has_passed else 'not ok'} {self.count} - {text}", flush=True)
+
+    def check(self, name: str, problems: Iterable[object]) -> bool:
+        """Passes if there are no @problems."""
+        problems = list(problems)
+        self.report(name, not problems)
+        for problem in problems[:PROBLEMS_MAX]:
+            diagnose(str(problem), indent="  ")
+        return not problems
+
+    def skip(self, name: str, reason: str) -> None:
+        self.report(f"{name} # SKIP {reason}")
+
+    def finish(self) -> int:
+        print(f"1..{self.count}")
+        return 1 if self.failed else 0
+
+
+class FunctionCase(unittest.FunctionTestCase):
+    def __init__(self, name: str, function: Callable[[], object]) -> None:
+        super().__init__(function)
+        self.name = name
+
+    def id(self) -> str:
+        return f"__main__.{self.name}"
 
 
 class SuiteLoader(unittest.TestLoader):
@@ -24,7 +69,7 @@ class SuiteLoader(unittest.TestLoader):
 class TapResult(unittest.TestResult):
     def __init__(self) -> None:
         super().__init__()
-        self.number = 0
+        self.tap = Tap()
         self.failed_subtests = 0
         self.began = 0.0
 
@@ -34,8 +79,7 @@ class TapResult(unittest.TestResult):
         self.began = time.monotonic()
 
     def say(self, word: str, test: unittest.TestCase, rest: str = "") -> None:
-        self.number += 1
-        print(f"{word} {self.number} - {test.id().split('.', 1)[1]}{rest}", flush=True)
+        self.tap.report(test.id().split(".", 1)[1] + rest, word == "ok")
 
     def explain(self, err: Any) -> None:
         diagnose("".join(traceback.format_exception(*err)))
@@ -69,9 +113,51 @@ class TapResult(unittest.TestResult):
         self.explain(err)
 
 
-def diagnose(text: str) -> None:
+def diagnose(text: str, indent: str = "") -> None:
     for line in text.splitlines():
-        print(f"# {line}", flush=True)
+        print(f"# {indent}{line}", flush=True)
+
+
+def requested_names() -> list[str]:
+    """HEADWAY_CASE is removed, so that it does not reach the programs that a case starts."""
+    return os.environ.pop("HEADWAY_CASE", "").split() or sys.argv[1:]
+
+
+def run(suite: unittest.TestSuite) -> None:
+    """Runs the cases in their order, and exits."""
+    if suite.countTestCases() == 0:
+        sys.exit("no case is in this suite; see @long in tests/support/sizes.py")
+    print(f"1..{suite.countTestCases()}", flush=True)
+    result = TapResult()
+    suite.run(result)
+    sys.exit(0 if result.wasSuccessful() else 1)
+
+
+def select_functions(functions: Iterable[Callable[..., Any]], default: bool = not IS_LONG) -> dict[str, Any]:
+    """Returns the functions that this run includes, in their order and by the names of their cases.
+
+    The name of a case is that of its function, with hyphens for underscores. A requested name
+    selects that case, or else all whose names contain it. If none is requested, @long decides,
+    and @default says whether a function without that mark is included.
+    """
+    named = {}
+    for function in functions:
+        name = function.__name__.replace("_", "-")
+        if name in named:
+            sys.exit(f"two cases have the name {name}")
+        named[name] = function
+    words = [word.replace("_", "-") for word in requested_names()]
+    if not words:
+        return {name: each for name, each in named.items() if is_selected(each, default)}
+    parts = [word for word in words if word not in named]
+    chosen = {name: each for name, each in named.items() if name in words or any(part in name for part in parts)}
+    if not chosen:
+        sys.exit(f"no case matches {' '.join(words)}")
+    return chosen
+
+
+def run_functions(cases: Mapping[str, Callable[[], object]]) -> None:
+    run(unittest.TestSuite(FunctionCase(name, function) for name, function in cases.items()))
 
 
 def main(lack: str = "") -> None:
@@ -81,13 +167,7 @@ def main(lack: str = "") -> None:
         for value in list(vars(module).values()):
             if isinstance(value, type) and issubclass(value, unittest.TestCase):
                 unittest.skip(lack)(value)
-    if names := os.environ.pop("HEADWAY_CASE", "").split() or sys.argv[1:]:
-        suite = SuiteLoader().loadTestsFromNames(names, module)
+    if names := requested_names():
+        run(SuiteLoader().loadTestsFromNames(names, module))
     else:
-        suite = SuiteLoader().loadTestsFromModule(module)
-    if suite.countTestCases() == 0:
-        sys.exit("no case is in this suite; see @long in tests/support/sizes.py")
-    print(f"1..{suite.countTestCases()}", flush=True)
-    result = TapResult()
-    suite.run(result)
-    sys.exit(0 if result.wasSuccessful() else 1)
+        run(SuiteLoader().loadTestsFromModule(module))

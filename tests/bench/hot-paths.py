@@ -21,6 +21,8 @@ import subprocess
 import sys
 import tempfile
 
+from unittest_tap import Tap, diagnose
+
 ROUNDS = 2048
 SLACK = 0.05
 PATHS = ('publish-to-0', 'publish-to-1', 'publish-to-100', 'flood-on-full-ring', 'routed-push-and-pop', 'envelope')
@@ -78,14 +80,12 @@ def main(program, budgets_file, compiler, *options):
         print(json.dumps(renewed['instructions'], indent=2))
         return 0
 
-    failed = 0
-    print(f'1..{len(PATHS)}')
-    for number, path in enumerate(PATHS, 1):
+    out = Tap()
+    for path in PATHS:
         problem = judge(path, counts[path], budgets['instructions'][path])
-        failed += problem is not None
-        print(f'{"not ok" if problem else "ok"} {number} - {path}')
-        print(f'# {problem or f"{counts[path]:.0f} instructions"}')
-    return 1 if failed else 0
+        if out.check(path, [problem] if problem else []):
+            diagnose(f'{counts[path]:.0f} instructions')
+    return out.finish()
 
 
 if __name__ == '__main__':

@@ -27,12 +27,13 @@ if get_option('buildtype') == 'debugoptimized' and get_option('optimization') ==
   ]
   test('bench/hot-paths', python,
     args: hot_paths_args,
+    env: support_env,
     # The flags of a distribution change the counts, so plain `meson test` leaves it out.
     suite: ['unit', 'slow', 'extended'],
     protocol: 'tap',
     timeout: 120,
   )
-  run_target('renew-budgets', command: [python] + hot_paths_args + '--renew')
+  run_target('renew-budgets', command: [python] + hot_paths_args + '--renew', env: support_env)
 endif
 
 openssl_dep = dependency('openssl', required: false)

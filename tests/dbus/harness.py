@@ -1,19 +1,18 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""A private message bus, the test server on it, clients, and TAP."""
+"""A private message bus, the test server on it, clients, and the list of cases."""
 import atexit
+import functools
 import json
 import os
 import shutil
 import socket
 import subprocess
-import sys
 import tempfile
 import time
-import traceback
 import unittest
 
 from support import IS_LONG, IS_SHORT, MessageBus, require  # noqa: F401
-from support.sizes import is_selected
+from unittest_tap import run_functions, select_functions
 
 require('module:gi', 'dbus-daemon')
 import gi
@@ -288,53 +287,27 @@ class Server:
 
 
 class Suite:
-    """Tests of one program, and their TAP. Each gets the shared server and a name for a bus of its own.
-    Arguments of the program select the tests whose names contain one of them."""
+    """Tests of one program. Each gets the shared server and a name for a bus of its own, and may return why it is skipped."""
 
     def __init__(self, *arguments):
         self.arguments = arguments
         self.tests = []
 
     def test(self, function):
-        """The suite `long` repeats all tests at their full size, and adds those with @long."""
-        if is_selected(function, default=True):
-            self.tests.append(function)
+        self.tests.append(function)
         return function
 
     def main(self):
-        if 'HEADWAY_CASE' in os.environ:
-            self.tests = [test for test in self.tests if test.__name__ == os.environ['HEADWAY_CASE'].replace('-', '_')]
-        elif sys.argv[1:]:
-            self.tests = [test for test in self.tests if any(word in test.__name__ for word in sys.argv[1:])]
-        if not self.tests:
-            sys.exit('no such test')
+        """The suite `long` repeats all tests at their full size, and adds those with @long."""
+        tests = select_functions(self.tests, default=True)
         server = Server(*self.arguments)
-        print(f'1..{len(self.tests) + 1}')
-        failed = 0
-        for number, test in enumerate(self.tests, 1):
-            name = test.__name__.replace('_', '-')
-            began = time.monotonic()
-            try:
-                problem = test(server, f'bus{number}')
-                verdict = 'ok'
-            except unittest.SkipTest as reason:
-                problem, verdict = str(reason), 'ok'
-            except Exception:  # pylint: disable=broad-except
-                problem = traceback.format_exc()
-                verdict = 'not ok'
-                failed += 1
-            skip = f' # SKIP {problem}' if verdict == 'ok' and problem else ''
-            print(f'{verdict} {number} - {name}{skip}')
-            if time.monotonic() - began >= 1:
-                print(f'# {time.monotonic() - began:.1f} s')
-            if verdict != 'ok':
-                for line in problem.rstrip().split('\n'):
-                    print('# ' + line)
-            sys.stdout.flush()
-        status = server.stop()
-        failed += status != 0
-        print(f'{"not ok" if status else "ok"} {len(self.tests) + 1} - the server leaves without a complaint')
-        sys.exit(1 if failed else 0)
+
+        def run(test, bus):
+            if reason := test(server, bus):
+                raise unittest.SkipTest(str(reason))
+
+        cases = {name: functools.partial(run, test, f'bus{number}') for number, (name, test) in enumerate(tests.items(), 1)}
+        run_functions({**cases, 'the server leaves without a complaint': lambda: same(server.stop(), 0)})
 
 
 def expect(name, function, *arguments, says=(), **options):

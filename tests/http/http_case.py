@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""What the HTTP tests share: the server under test, raw requests, streams, TAP."""
+"""What the HTTP tests share: the server under test, raw requests, streams, and the list of cases."""
 
 import functools
 import json
@@ -13,8 +13,6 @@ import subprocess
 import sys
 import tempfile
 import time
-import traceback
-import unittest
 
 from sse_strict import BusStream, StrictStream
 
@@ -22,7 +20,7 @@ from sse_strict import BusStream, StrictStream
 sys.path.insert(1, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from headwayd import wait_until  # noqa: E402
 from support import open_descriptors, require
-from support.sizes import is_selected
+from unittest_tap import run_functions, select_functions
 
 SERVER = os.environ.get("HTTP_TEST_SERVER", "http-test-server")
 
@@ -302,7 +300,7 @@ class Stream:
         self.strict.end() if self.peer.recv(1) == b"" else self.strict.feed(b"?")
 
 
-# -- TAP -----------------------------------------------------------------------------------------
+# -- Cases ---------------------------------------------------------------------------------------
 
 TESTS = []
 
@@ -320,23 +318,4 @@ def plain_test(function):
 def main():
     if USES_TLS:
         require("openssl")
-    wanted = os.environ.get("HEADWAY_CASE", "").replace("-", "_").split() or sys.argv[1:]
-    tests = [t for t in TESTS if t.__name__ in wanted] if wanted else list(filter(is_selected, TESTS))
-    if not tests:
-        sys.exit("no case is in this suite")
-    failed = 0
-    print("1..%d" % len(tests), flush=True)
-    for number, function in enumerate(tests, 1):
-        name = function.__name__.replace("_", "-")
-        began = time.monotonic()
-        try:
-            function()
-            print("ok %d - %s (%.2f s)" % (number, name, time.monotonic() - began), flush=True)
-        except unittest.SkipTest as reason:
-            print("ok %d - %s # SKIP %s" % (number, name, reason), flush=True)
-        except Exception:
-            failed += 1
-            for line in traceback.format_exc().splitlines():
-                print("# " + line, flush=True)
-            print("not ok %d - %s" % (number, name), flush=True)
-    return 1 if failed else 0
+    run_functions(select_functions(TESTS))

@@ -1,39 +1,14 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The little of TAP that the lint programs need, and what they all know about the tree."""
+"""What the lint programs share: the class Tap of tests/unittest_tap.py, and what they know about the tree."""
 import os
 import re
 import sys
 
+# Some of them also run without Meson, which would set the path.
+sys.path.append(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+from unittest_tap import Tap  # noqa: E402, F401
+
 SKIPPED_FOLDERS = re.compile(r'^(build.*|_.*|\.git|node_modules|dist|__pycache__)$')
-
-
-class Tap:
-    """Prints one line per check; `finish` prints the plan and returns the exit status."""
-
-    def __init__(self):
-        self.count = 0
-        self.failed = 0
-
-    def check(self, name, problems):
-        """Passes if @problems, an iterable of lines, is empty."""
-        self.count += 1
-        problems = list(problems)
-        if problems:
-            self.failed += 1
-        print(f'{"not ok" if problems else "ok"} {self.count} - {name}')
-        for problem in problems[:100]:
-            for line in str(problem).rstrip('\n').split('\n'):
-                print(f'#   {line}')
-        sys.stdout.flush()
-        return not problems
-
-    def skip(self, name, reason):
-        self.count += 1
-        print(f'ok {self.count} - {name} # SKIP {reason}', flush=True)
-
-    def finish(self):
-        print(f'1..{self.count}')
-        return 1 if self.failed else 0
 
 
 def files_under(root, *folders):

@@ -22,6 +22,16 @@ class B(TestCase):
     @long(also_small=True)
     def test_both(self): pass
 """
+FUNCTIONS = """
+import unittest, unittest_tap
+def a_b(): pass
+def a_b_c(): pass
+def fails(): assert False
+def skips(): raise unittest.SkipTest("no time")
+@long
+def slow(): pass
+unittest_tap.run_functions(unittest_tap.select_functions([{}]))
+"""
 
 
 def run(text, *arguments, **variables):
@@ -47,6 +57,28 @@ class Sizes(unittest.TestCase):
 
     def test_a_run_without_cases_fails(self):
         self.assertIn("no case", run("").stderr)
+
+
+class Functions(unittest.TestCase):
+    def lines(self, text, *arguments, **variables):
+        """Returns the exit status, and the lines of the cases without their times."""
+        done = run(FUNCTIONS.format(text), *arguments, **variables)
+        return done.returncode, re.findall(r"(?m)^((?:not )?ok .*?)(?: \(.* s\))?$", done.stdout)
+
+    def test_they_run_in_the_given_order_and_go_on_after_a_failure(self):
+        expected = ["not ok 1 - fails", "ok 2 - skips # SKIP no time", "ok 3 - a-b"]
+        self.assertEqual(self.lines("fails, skips, slow, a_b"), (1, expected))
+
+    def test_a_whole_name_selects_only_that_case_in_any_suite(self):
+        found = self.lines("a_b, a_b_c, slow", HEADWAY_CASE="slow a-b")
+        self.assertEqual(found, (0, ["ok 1 - a-b", "ok 2 - slow"]))
+
+    def test_a_part_of_a_name_selects_all_cases_that_contain_it(self):
+        self.assertEqual(self.lines("a_b, fails, a_b_c", "_b"), (0, ["ok 1 - a-b", "ok 2 - a-b-c"]))
+
+    def test_an_unknown_name_and_a_name_of_two_cases_fail(self):
+        self.assertEqual(self.lines("a_b", "other"), (1, []))
+        self.assertEqual(self.lines("a_b, a_b"), (1, []))
 
 
 class Requirements(unittest.TestCase):

@@ -8,6 +8,8 @@ import re
 import subprocess
 import sys
 
+from unittest_tap import Tap
+
 METRIC = re.compile(r'[a-zA-Z_:][a-zA-Z0-9_:]*')
 LABEL = re.compile(r'[a-zA-Z_][a-zA-Z0-9_]*')
 NUMBER = re.compile(r'[+-]?(\d+(\.\d*)?|\.\d+)([eE][+-]?\d+)?$|[+-]?Inf$|NaN$')
@@ -210,22 +212,6 @@ BAD = {
     'a family without samples': HEAD + 'a_total 0\n# HELP b Text.\n# TYPE b gauge\n',
     'a family too large': HEAD + ''.join(f'a_total{{x="{i}"}} 0\n' for i in range(SERIES_MAX)),
 }
-
-
-class Tap:
-    def __init__(self):
-        self.count = self.failed = 0
-
-    def check(self, name, found):
-        self.count += 1
-        self.failed += 1 if found else 0
-        print(f'{"not ok" if found else "ok"} {self.count} - {name}')
-        for problem in found[:50]:
-            print(f'#   {problem}')
-
-    def finish(self):
-        print(f'1..{self.count}')
-        return 1 if self.failed else 0
 
 
 def main(command):
