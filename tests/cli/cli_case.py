@@ -16,7 +16,7 @@ import time
 import unittest
 
 sys.path.insert(1, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from headwayd import wait_until  # noqa: E402
+from support.headwayd import start_headwayd, wait_until  # noqa: E402
 from program import Program  # noqa: E402
 from support import IS_LONG, MessageBus, needs
 from unittest_tap import main  # noqa: E402, F401
@@ -64,17 +64,15 @@ class Case(unittest.TestCase):
                 file.write("[headway]\n" + self.settings)
             command += ["--config", f"{self.folder}/headway.conf"]
         errors = None if os.environ.get("HEADWAY_TEST_VERBOSE") else subprocess.DEVNULL
-        self.daemon = subprocess.Popen(command, env=self.env, stdout=subprocess.PIPE, stderr=errors, text=True)
-        self.ready = json.loads(self.daemon.stdout.readline())
+        self.daemon = start_headwayd(command, self.env, errors=errors)
+        self.ready = self.daemon.ready
         self.unix_url = next(uri for uri in self.ready["http"] if uri.startswith("unix:"))
         self.tcp_url = next(uri for uri in self.ready["http"] if uri.startswith("http:"))
 
     def stop_daemon(self, number=signal.SIGTERM):
         if self.daemon is None:
             return
-        self.daemon.send_signal(number)
-        status = self.daemon.wait(PATIENCE)
-        self.daemon.stdout.close()
+        status = self.daemon.stop(number, PATIENCE)
         self.daemon = None
         if number == signal.SIGTERM:
             self.assertEqual(status, 0)

@@ -301,8 +301,8 @@ class Top(Case):
     def test_a_frozen_daemon_shows_no_old_numbers(self):
         screen = self.open_screen()
         screen.wait_frame("buses: 0")
-        self.daemon.send_signal(signal.SIGSTOP)
-        self.addCleanup(self.daemon.send_signal, signal.SIGCONT)
+        self.daemon.kill(signal.SIGSTOP)
+        self.addCleanup(self.daemon.kill, signal.SIGCONT)
         screen.read_until(lambda: b"headwayd is not responding" in screen.bytes)
 
     def test_once(self):

@@ -15,7 +15,7 @@ class Sessions(RunCase):
         self.bus.process.terminate()
         self.bus.process.wait()
         self.assertEqual(self.daemon.wait(PATIENCE), status)
-        self.daemon.stdout.close()
+        self.daemon.close()
         self.daemon = None
 
     def log_in(self, name):

@@ -19,22 +19,13 @@ import unittest
 import support
 
 support.require('module:gi', 'dbus-daemon')
-import gi
-
-gi.require_version('Gio', '2.0')
-from gi.repository import Gio, GLib  # noqa: E402
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(1, os.path.dirname(HERE))
 import program  # noqa: E402
-from headwayd import PATIENCE, Headwayd, wait_until as wait_for  # noqa: E402
+from support.dbus_client import NAME, ROOT, Client, Refused, variants  # noqa: E402, F401
+from support.headwayd import PATIENCE, Headwayd, wait_until as wait_for  # noqa: E402
 from unittest_tap import main  # noqa: E402, F401
-
-NAME = 'org.headway.Headway1'
-ROOT = '/org/headway/Headway1'
-
-OPTION_TYPES = {'type': 's', 'principal': 's', 'meta': 's', 'seed': 'b', 'ring-size': 'u', 'ring-max-bytes': 't',
-                'max-subscribers': 'u', 'max-queued-bytes': 't', 'replay-budget-bytes': 't'}
 
 
 def free_port():
@@ -64,19 +55,6 @@ def above_standard(descriptor):
     return moved
 
 
-class Refused(Exception):
-    """An error of the daemon on D-Bus."""
-
-    def __init__(self, error):
-        self.name = (Gio.DBusError.get_remote_error(error) or '').removeprefix(NAME + '.Error.')
-        super().__init__(error.message)
-
-
-def variants(options):
-    options = {key.replace('_', '-'): value for key, value in options.items()}
-    return {key: GLib.Variant(OPTION_TYPES[key], value) for key, value in options.items()}
-
-
 class Answer:
     """An HTTP answer, read to its end."""
 
@@ -101,7 +79,7 @@ class Daemon(Headwayd):
             self.log = f'{self.folder}/headwayd.log'
         self.arguments = list(arguments)
         self.process = None
-        self.connection = None
+        self.client = None
         self.listener = None
         self.message_bus = support.MessageBus(self.folder, name='bus')
         self.address = self.message_bus.address
@@ -146,10 +124,8 @@ class Daemon(Headwayd):
         if self.ready.get('tokenFile'):
             with open(self.ready['tokenFile'], encoding='ascii') as file:
                 self.token = file.read().strip()
-        if self.connection is None:
-            flags = Gio.DBusConnectionFlags.AUTHENTICATION_CLIENT | Gio.DBusConnectionFlags.MESSAGE_BUS_CONNECTION
-            self.connection = Gio.DBusConnection.new_for_address_sync(self.address, flags, None, None)
-            self.connection.set_exit_on_close(False)
+        if self.client is None:
+            self.client = Client(self.address)
 
     def restart(self, number=signal.SIGTERM):
         self.end(number)
@@ -173,8 +149,8 @@ class Daemon(Headwayd):
                 self.kill(signal.SIGCONT)
                 self.end()
         finally:
-            if self.connection is not None and not self.connection.is_closed():
-                self.connection.close_sync(None)
+            if self.client is not None and not self.client.connection.is_closed():
+                self.client.leave()
             self.message_bus.stop()
             if self.listener is not None:
                 self.listener.close()
@@ -183,15 +159,11 @@ class Daemon(Headwayd):
     # D-Bus
 
     def call(self, path, interface, method, signature='()', *values):
-        try:
-            return self.connection.call_sync(NAME, path, interface, method, GLib.Variant(signature, values), None,
-                                             Gio.DBusCallFlags.NO_AUTO_START, PATIENCE * 1000, None).unpack()
-        except GLib.Error as error:
-            raise Refused(error) from None
+        return self.client.call(path, interface, method, signature, *values)
 
     def bus(self, name, **options):
         """Creates a bus; returns its object path."""
-        return self.call(ROOT, f'{NAME}.Manager', 'CreateBus', '(sa{sv})', name, variants(options))[0]
+        return self.client.create(name, **options)
 
     def path(self, name):
         return f'{ROOT}/bus/' + ''.join(c if c.isalnum() else f'_{ord(c):02x}' for c in name)

@@ -62,19 +62,19 @@ class Handlers(harness.Case):
         for data, reason in (({'knots': 100}, '100 knots is no weather'), ({}, 'where are the knots?')):
             with self.assertRaises(harness.Refused) as refused:
                 daemon.publish('news', 'weather.wind', data)
-            self.assertEqual(refused.exception.name, 'Denied')
+            self.assertEqual(refused.exception.word, 'Denied')
             self.assertIn(reason, str(refused.exception))
         # Whatever is no number below 100 fails closed, and what comes next is decided as before.
         for text in ('{"knots":1e30}', '{"knots":1e400}', '{"knots":"abc"}', '{"knots":"7"}', '{"knots":{}}', '{"knots":[1]}', '{"knots":true}',
                      '{"knots":null}', '"abc"', '[]', '7', 'null'):
             with self.assertRaises(harness.Refused, msg=text) as refused:
                 self.publish_text(daemon, text)
-            self.assertEqual(refused.exception.name, 'Denied')
+            self.assertEqual(refused.exception.word, 'Denied')
         try:
             self.publish_text(daemon, '{"knots":-1e400}')
             passed = 1
         except harness.Refused as refused:
-            self.assertEqual(refused.name, 'Denied')
+            self.assertEqual(refused.word, 'Denied')
             passed = 0
         self.assertEqual(daemon.publish('news', 'other', {'knots': 100}), 2 + passed)
         events = daemon.call(daemon.path('news'), f'{harness.NAME}.Bus', 'Fetch', '(tua{sv})', 0, 10, {})[0]

@@ -14,7 +14,7 @@ from xml.etree import ElementTree
 
 import harness
 from examples import EXAMPLES, ROOT, build, new_folder, run_strictly
-from headwayd import wait_until
+from support.headwayd import wait_until
 from support import long, needs
 
 GO = ("go", "gofmt", "/usr/share/gocode/src/github.com/godbus/dbus")

@@ -315,7 +315,7 @@ class Daemons(harness.Case):
         probe.wait_ids(1)
         with self.assertRaises(harness.Refused) as refused:
             daemon.publish('b', data=text + 'x')
-        self.assertEqual(refused.exception.name, 'TooLarge')
+        self.assertEqual(refused.exception.word, 'TooLarge')
         answer = daemon.http('POST', '/session/b/events', {'data': text + 'x', 'type': 'foo'})
         self.assertEqual((answer.status, answer.json()['code']), (413, 'too_large'))
         self.assertEqual(daemon.post('b', text), 2)
@@ -335,7 +335,7 @@ class Daemons(harness.Case):
         daemon.bus('b')
         with self.assertRaises(harness.Refused) as refused:
             daemon.publish('b', data='x' * (EVENT_CEILING - len('foo') - 1))
-        self.assertEqual(refused.exception.name, 'TooLarge')
+        self.assertEqual(refused.exception.word, 'TooLarge')
 
     def test_99_daemon_that_answers_a_second_late(self):
         daemon = self.daemon()

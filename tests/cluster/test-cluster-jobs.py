@@ -22,7 +22,7 @@ from concurrent.futures import ThreadPoolExecutor
 from support import IS_LONG, IS_SANITIZED, long, needs, require
 
 require("module:gi")
-from gi.repository import Gio, GLib
+from gi.repository import GLib
 
 from cluster_harness import (
     HERE,
@@ -35,6 +35,7 @@ from cluster_harness import (
 )
 from leader_case import DAY_MS, MIB, JobsCase, count, settle, take, work_off
 from program import Program
+from support.dbus_client import connect
 
 SLOW_DISK = os.path.join(os.environ["G_TEST_BUILDDIR"], "daemon", "libfailing-disk.so")
 
@@ -523,13 +524,7 @@ class LateRequestTest(JobsCase):
             ),
         }
         for machine in self.queue():
-            flags = (
-                Gio.DBusConnectionFlags.AUTHENTICATION_CLIENT
-                | Gio.DBusConnectionFlags.MESSAGE_BUS_CONNECTION
-            )
-            connection = Gio.DBusConnection.new_for_address_sync(
-                machine.message_bus.address, flags, None, None
-            )
+            connection = connect(machine.message_bus.address)
             self.addCleanup(connection.close_sync, None)
             for order in 5 * [
                 ("schedule", "cancel"),

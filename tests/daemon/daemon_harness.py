@@ -23,33 +23,13 @@ from typing import Any
 from support import MessageBus, require
 
 require("module:gi", "dbus-daemon")
-import gi
-
-gi.require_version("Gio", "2.0")
-from gi.repository import Gio, GLib  # noqa: E402
-
 sys.path.insert(1, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from headwayd import PATIENCE, Headwayd, UnixConnection, read_text, wait_until  # noqa: E402, F401
+from support.dbus_client import (  # noqa: E402, F401
+    BUS, HANDLER, HANDLER_XML, MANAGER, NAME, ROOT, SUBSCRIPTION, Client, Gio, GLib, Refused, path_of_bus)
+from support.headwayd import PATIENCE, Headwayd, UnixConnection, read_text, wait_until  # noqa: E402, F401
 from unittest_tap import diagnose, main  # noqa: E402, F401
 
-# PyGObject fills an enumeration in when it is first asked for, and a second thread sees it half filled: so ask here.
-NO_AUTO_START = Gio.DBusCallFlags.NO_AUTO_START
-remote_error_of = Gio.DBusError.get_remote_error
-strip_remote_error = Gio.DBusError.strip_remote_error
-# The same goes for the classes behind a variant.
-GLib.Variant("(a{sv})", ({},)).unpack()
-
 HEADWAYD = os.environ["HEADWAYD"]
-NAME = "org.headway.Headway1"
-ROOT = "/org/headway/Headway1"
-MANAGER = NAME + ".Manager"
-BUS = NAME + ".Bus"
-SUBSCRIPTION = NAME + ".Subscription"
-HANDLER = NAME + ".Handler"
-HANDLER_XML = f"""<node><interface name="{HANDLER}"><method name="HandleEvent">
-<arg name="event" type="(tsssxsa{{sv}})" direction="in"/><arg name="context" type="a{{sv}}" direction="in"/>
-<arg name="verdict" type="s" direction="out"/><arg name="data" type="s" direction="out"/>
-<arg name="details" type="a{{sv}}" direction="out"/></method></interface></node>"""
 ID_MAX = 2**53 - 1
 NO_RATES = "".join(f"{who}-{what}-per-second=0\n" for who in ("principal", "uid") for what in ("bytes", "events"))
 # Of the message bus, where nobody owns the name or its owner has gone with the call.
@@ -58,101 +38,6 @@ NOBODY_THERE = {
     "org.freedesktop.DBus.Error.NameHasNoOwner",
     "org.freedesktop.DBus.Error.NoReply",
 }
-
-
-def path_of_bus(name: str) -> str:
-    """As sd_bus_path_encode() does it."""
-    def escaped(i: int, c: str) -> str:
-        return c if c.isascii() and (c.isalpha() or c.isdigit() and i > 0) else f"_{ord(c):02x}"
-
-    return f"{ROOT}/bus/" + "".join(escaped(i, c) for i, c in enumerate(name))
-
-
-class Refused(Exception):
-    """An error that a D-Bus call was answered with: its full name, its message."""
-
-    def __init__(self, name: str, message: str):
-        super().__init__(f"{name}: {message}")
-        self.name = name
-        self.message = message
-
-    @property
-    def word(self) -> str:
-        """`Unavailable` for org.headway.Headway1.Error.Unavailable; other names whole."""
-        return self.name.removeprefix(NAME + ".Error.")
-
-
-class Client:
-    """A connection of the message bus. May be used by one thread at a time."""
-
-    def __init__(self, address: str):
-        flags = Gio.DBusConnectionFlags.AUTHENTICATION_CLIENT | Gio.DBusConnectionFlags.MESSAGE_BUS_CONNECTION
-        self.connection = Gio.DBusConnection.new_for_address_sync(address, flags, None, None)
-        self.connection.set_exit_on_close(False)
-        self.destination = NAME
-
-    def stay(self) -> None:
-        """Talks to this headwayd from now on, even when it has given up its name."""
-        self.destination = self.owner()
-
-    def call(self, path: str, interface: str, method: str, signature: str = "()", *values: Any, destination: str | None = None) -> Any:
-        try:
-            reply = self.connection.call_sync(
-                destination or self.destination, path, interface, method, GLib.Variant(signature, values), None, NO_AUTO_START, int(PATIENCE * 1000), None)
-        except GLib.Error as error:
-            name = remote_error_of(error)
-            if name is None:
-                raise
-            strip_remote_error(error)
-            raise Refused(name, error.message) from None
-        return reply.unpack()
-
-    def manager(self, method: str, signature: str = "()", *values: Any) -> Any:
-        return self.call(ROOT, MANAGER, method, signature, *values)
-
-    def bus(self, name: str, method: str, signature: str = "()", *values: Any) -> Any:
-        return self.call(path_of_bus(name), BUS, method, signature, *values)
-
-    def create(self, name: str, **options: GLib.Variant) -> str:
-        return self.manager("CreateBus", "(sa{sv})", name, {key.replace("_", "-"): value for key, value in options.items()})[0]
-
-    def publish(self, name: str, data: str = "1", topic: str = "a.b") -> int:
-        return self.bus(name, "Publish", "(ssa{sv})", topic, data, {})[0]
-
-    def publish_many(self, name: str, count: int, data: str = "1", topic: str = "a.b") -> int:
-        """Returns the id of the first."""
-        return self.bus(name, "PublishMany", "(a(ssa{sv})a{sv})", [(topic, data, {})] * count, {})[0]
-
-    def subscribe(self, name: str) -> str:
-        return self.bus(name, "Subscribe", "(asa{sv})", [], {})[0]
-
-    def hold_events(self, name: str, phase: str) -> str:
-        """Registers a handler that answers nothing: nobody runs the main loop that its calls come in with."""
-        info = Gio.DBusNodeInfo.new_for_xml(HANDLER_XML).interfaces[0]
-        self.connection.register_object("/handler", info, lambda *_: None, None, None)
-        options = {"phase": GLib.Variant("s", phase), "timeout-ms": GLib.Variant("u", 60_000)}
-        return self.bus(name, "RegisterHandler", "(asoa{sv})", [], "/handler", options)[0]
-
-    def metrics(self) -> dict[tuple[str, ...], float]:
-        """Name of the metric and its labels → its value."""
-        return {(name, *sorted(labels.items())): value for name, labels, value in self.manager("ListMetrics")[0]}
-
-    def receive(self, subscription: str, timeout_ms: int) -> list[Any]:
-        return self.call(subscription, SUBSCRIPTION, "Receive", "(ui)", 1024, timeout_ms)[0]
-
-    def get(self, path: str, interface: str, name: str) -> Any:
-        return self.call(path, "org.freedesktop.DBus.Properties", "Get", "(ss)", interface, name)[0]
-
-    def list_buses(self) -> dict[str, dict[str, Any]]:
-        """Name of the bus → its properties."""
-        objects = self.call(ROOT, "org.freedesktop.DBus.ObjectManager", "GetManagedObjects")[0]
-        return {interfaces[BUS]["Name"]: interfaces[BUS] for interfaces in objects.values() if BUS in interfaces}
-
-    def owner(self) -> str:
-        return self.call("/org/freedesktop/DBus", "org.freedesktop.DBus", "GetNameOwner", "(s)", NAME, destination="org.freedesktop.DBus")[0]
-
-    def leave(self) -> None:
-        self.connection.close_sync(None)
 
 
 class Daemon(Headwayd):

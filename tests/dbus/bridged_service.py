@@ -6,10 +6,7 @@ from __future__ import annotations
 import threading
 from typing import Any
 
-from support import require
-
-require("module:gi")
-from gi.repository import Gio, GLib
+from support.dbus_client import Gio, GLib, connect
 
 STANDARD = "org.freedesktop.DBus."
 
@@ -32,11 +29,7 @@ class Service:
 
         @is_manager: objects are listed by ObjectManager instead of introspection.
         """
-        flags = (
-            Gio.DBusConnectionFlags.AUTHENTICATION_CLIENT
-            | Gio.DBusConnectionFlags.MESSAGE_BUS_CONNECTION
-        )
-        self.connection = Gio.DBusConnection.new_for_address_sync(address, flags, None, None)
+        self.connection = connect(address)
         self.objects, self.signals, self.is_manager = objects, signals, is_manager
         self.methods: dict[str, Any] = {}  # further methods: name → function that returns the reply
         self.lock = threading.Lock()

@@ -8,81 +8,21 @@ import shutil
 import socket
 import subprocess
 import tempfile
-import time
 import unittest
 
 from support import IS_LONG, IS_SHORT, MessageBus, require  # noqa: F401
 from unittest_tap import run_functions, select_functions
 
 require('module:gi', 'dbus-daemon')
-import gi
-gi.require_version('Gio', '2.0')
-from gi.repository import Gio, GLib
+from support.dbus_client import (  # noqa: F401
+    BUS, MANAGER, NAME, OBJECT_MANAGER, PROPERTIES, ROOT, SUBSCRIPTION, Connection, Gio, GLib, Refused, iterate_until, refused_from, variants)
 
-NAME = 'org.headway.Headway1'
-ROOT = '/org/headway/Headway1'
-MANAGER = NAME + '.Manager'
-BUS = NAME + '.Bus'
-SUBSCRIPTION = NAME + '.Subscription'
-PROPERTIES = 'org.freedesktop.DBus.Properties'
-OBJECT_MANAGER = 'org.freedesktop.DBus.ObjectManager'
 MAX_ID = 2 ** 53 - 1
 DEADLINE = 90  # seconds; the only timeout of a test
 
 
-class Refused(Exception):
-    """An error of the daemon: its name without the prefix, and its message."""
-
-    def __init__(self, name, message):
-        super().__init__(f'{name}: {message}')
-        self.name = name
-        self.message = message
-
-
-def refused_from(error):
-    name = Gio.DBusError.get_remote_error(error)
-    if name is None:
-        return Refused('local', error.message)  # our own connection is closed
-    return Refused(name.removeprefix(NAME + '.Error.'), error.message.removeprefix(f'GDBus.Error:{name}: '))
-
-
-class Pending:
-    """A call that is under way."""
-
-    def __init__(self):
-        self.is_done = False
-        self.value = None
-        self.error = None
-
-    def on_reply(self, connection, result):
-        try:
-            reply = connection.call_finish(result)
-            self.value = reply.unpack()
-        except GLib.Error as error:
-            self.error = refused_from(error)
-        self.is_done = True
-
-    def wait(self):
-        wait_until(lambda: self.is_done)
-        if self.error is not None:
-            raise self.error
-        return self.value
-
-
 def wait_until(condition, more_seconds=0):
-    """Iterates until @condition, which may itself ask the server: it is looked at again at least every 5 ms."""
-    context = GLib.MainContext.default()
-    deadline = time.monotonic() + DEADLINE + more_seconds
-    tick = GLib.timeout_source_new(5)
-    tick.set_callback(lambda *_: True)
-    tick.attach(context)
-    try:
-        while not condition():
-            if time.monotonic() > deadline:
-                raise AssertionError('the deadline has passed')
-            context.iteration(True)
-    finally:
-        tick.destroy()
+    iterate_until(condition, DEADLINE + more_seconds)
 
 
 def settle(milliseconds=60):
@@ -92,43 +32,24 @@ def settle(milliseconds=60):
     wait_until(lambda: done)
 
 
-class Client:
-    """One connection of the message bus."""
+class Client(Connection):
+    """A connection to the test server. It runs the main loop during a call, so that the handlers of a test can answer."""
+
+    flags = Gio.DBusCallFlags.NONE
+    patience = DEADLINE
 
     def __init__(self, server):
-        flags = Gio.DBusConnectionFlags.AUTHENTICATION_CLIENT | Gio.DBusConnectionFlags.MESSAGE_BUS_CONNECTION
-        self.connection = Gio.DBusConnection.new_for_address_sync(server.address, flags, None, None)
-        self.connection.set_exit_on_close(False)
-        self.name = self.connection.get_unique_name()
-
-    def start(self, path, interface, method, signature='()', *values):
-        pending = Pending()
-        self.connection.call(NAME, path, interface, method, GLib.Variant(signature, values), None,
-                             Gio.DBusCallFlags.NONE, DEADLINE * 1000, None, pending.on_reply)
-        return pending
+        super().__init__(server.address)
 
     def call(self, path, interface, method, signature='()', *values):
         return self.start(path, interface, method, signature, *values).wait()
 
-    def manager(self, method, signature='()', *values):
-        return self.call(ROOT, MANAGER, method, signature, *values)
-
     def test(self, method, signature='()', *values):
         return self.call('/test', 'org.headway.Test', method, signature, *values)
 
-    def get(self, path, interface, name):
-        return self.call(path, PROPERTIES, 'Get', '(ss)', interface, name)[0]
-
-    def get_all(self, path, interface):
-        return self.call(path, PROPERTIES, 'GetAll', '(s)', interface)[0]
-
     def bus(self, name, **options):
         """Creates a bus."""
-        path = self.manager('CreateBus', '(sa{sv})', name, variants(options))[0]
-        return Bus(self, path)
-
-    def leave(self):
-        self.connection.close_sync(None)
+        return Bus(self, self.create(name, **options))
 
 
 class Bus:
@@ -218,27 +139,6 @@ class Subscription:
         return int(self.path.rsplit('/', 1)[1])
 
 
-OPTION_TYPES = {
-    'type': 's', 'principal': 's', 'client': 's', 'meta': 's', 'final': 'b', 'seed': 'b', 'mode': 's',
-    'last-event-id': 't', 'epoch': 's', 'types': 'as', 'patterns': 'as', 'max-queued': 'u', 'timeout-ms': 'u',
-    'budget-bytes': 't', 'eviction': 's', 'fair': 'b', 'scope': 's', 'scope-system': 'b', 'gate': 's',
-    'ring-size': 'u', 'ring-max-bytes': 't', 'max-subscribers': 'u', 'max-queued-bytes': 't',
-    'channel-capacity': 'u', 'replay-budget-bytes': 't',
-    'last': 't', 'since': 't', 'until': 't', 'before': 't', 'follow': 'b', 'values': 'b', 'retain': 'b',
-}
-
-
-def variants(options):
-    """Options by name, `_` for `-`; a GLib.Variant stays what it is."""
-    result = {}
-    for key, value in options.items():
-        key = key.replace('_', '-')
-        if not isinstance(value, GLib.Variant):
-            value = GLib.Variant(OPTION_TYPES[key], value)
-        result[key] = value
-    return result
-
-
 class Server:
     """The test server on a message bus of its own."""
 
@@ -315,7 +215,7 @@ def expect(name, function, *arguments, says=(), **options):
     try:
         value = function(*arguments, **options)
     except Refused as error:
-        assert error.name == name, f'{error}, not {name}'
+        assert error.word == name, f'{error}, not {name}'
         for text in [says] if isinstance(says, str) else says:
             assert text in error.message, f'"{text}" is not in "{error.message}"'
         return error

@@ -15,7 +15,7 @@ import sys
 import tempfile
 from collections.abc import Callable
 
-from harness import DEADLINE, NAME, ROOT, Gio, GLib, Suite, refused_from, same
+from harness import DEADLINE, NAME, ROOT, Client, Refused, Suite, same
 from support import MessageBus
 
 suite = Suite()
@@ -36,21 +36,15 @@ except Headway.Error as error:
 """
 
 
-def ask_for_the_reason(address: str) -> str:
+def ask_for_the_reason(message_bus: MessageBus) -> str:
     """What the message bus says to a plain D-Bus client."""
-    flags = (
-        Gio.DBusConnectionFlags.AUTHENTICATION_CLIENT
-        | Gio.DBusConnectionFlags.MESSAGE_BUS_CONNECTION
-    )
-    connection = Gio.DBusConnection.new_for_address_sync(address, flags, None, None)
+    client = Client(message_bus)
     try:
-        connection.call_sync(
-            NAME, ROOT, "org.freedesktop.DBus.Peer", "Ping", None, None, 0, DEADLINE * 1000, None
-        )
-    except GLib.Error as error:
-        return refused_from(error).message
+        client.call(ROOT, "org.freedesktop.DBus.Peer", "Ping")
+    except Refused as refused:
+        return refused.message
     finally:
-        connection.close_sync(None)
+        client.leave()
     raise AssertionError("something has answered")
 
 
@@ -87,7 +81,7 @@ def check(title: str, publish: Callable[[str], str], is_installed: bool, *_: obj
             (services / f"{NAME}.service").write_text(SERVICE)
         message_bus = MessageBus(folder, "system", title)
         try:
-            reason, said = ask_for_the_reason(message_bus.address), publish(message_bus.address)
+            reason, said = ask_for_the_reason(message_bus), publish(message_bus.address)
         finally:
             message_bus.stop()
     # dbus-broker uses the same error name for both cases.

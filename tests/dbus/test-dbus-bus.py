@@ -193,7 +193,7 @@ def over_the_rate_is_refused(server, name):
         calls = [bus.start('Publish', '(ssa{sv})', 't', data, {}) for _ in range(100)]
         wait_until(lambda: all(call.is_done for call in calls))
         refused = [call.error for call in calls if call.error is not None]
-        same({error.name for error in refused}, {'RateLimited'})
+        same({error.word for error in refused}, {'RateLimited'})
         assert all(re.search('retry-after-ms=[0-9]+$', str(error)) for error in refused), refused[0]
         same([call.value[0] for call in calls if call.error is None], list(range(3, 103 - len(refused))))
         same(bus.publish('t', data, principal='other')[0], 103 - len(refused))

@@ -129,7 +129,7 @@ def two_who_create_at_once_get_one(server, name):
     first, second = server.client(), server.client()
     pending = [client.start(ROOT, MANAGER, 'CreateBus', '(sa{sv})', name, {}) for client in (first, second)]
     wait_until(lambda: all(call.is_done for call in pending))
-    same(sorted(call.error.name if call.error else 'made' for call in pending), ['BusExists', 'made'])
+    same(sorted(call.error.word if call.error else 'made' for call in pending), ['BusExists', 'made'])
     path = first.manager('GetBus', '(s)', name)[0]
     same(second.get(path, BUS, 'Name'), name)
 

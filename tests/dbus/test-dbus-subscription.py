@@ -398,7 +398,7 @@ def rest(subscription):
         try:
             more = subscription.receive(64)
         except Exception as error:  # pylint: disable=broad-except
-            assert error.name == 'Closed', error
+            assert error.word == 'Closed', error
             return short(events) + ['end']
         if not more:
             return short(events) + ['open']

@@ -14,14 +14,10 @@ import sys
 import threading
 import time
 
-import gi
-
-gi.require_version("Gio", "2.0")
-from gi.repository import Gio, GLib  # noqa: E402
+from support.dbus_client import Gio, GLib, connect
 
 INTERVAL = 0.002
 REPORT = 0.25
-FLAGS = Gio.DBusConnectionFlags.AUTHENTICATION_CLIENT | Gio.DBusConnectionFlags.MESSAGE_BUS_CONNECTION
 
 
 def leave_with_parent() -> None:
@@ -30,7 +26,7 @@ def leave_with_parent() -> None:
 
 
 def main() -> None:
-    caller, peer = (Gio.DBusConnection.new_for_address_sync(sys.argv[1], FLAGS, None, None) for _ in range(2))
+    caller, peer = (connect(sys.argv[1]) for _ in range(2))
     threading.Thread(target=leave_with_parent, daemon=True).start()
     names = {"peer": peer.get_unique_name(), "headwayd": "org.headway.Headway1"}
     print(json.dumps({"ready": [caller.get_unique_name(), peer.get_unique_name()]}), flush=True)

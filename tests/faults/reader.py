@@ -21,10 +21,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any
 
-import gi
-
-gi.require_version("Gio", "2.0")
-from gi.repository import Gio, GLib  # noqa: E402
+from support.dbus_client import Gio, GLib, connect
 
 NAME = "org.headway.Headway1"
 ROOT = "/org/headway/Headway1"
@@ -121,9 +118,7 @@ class Books:
 
 class Reader:
     def __init__(self, address: str, http_socket: str, bus: str, mode: str, max_queued: int, books: Books):
-        flags = Gio.DBusConnectionFlags.AUTHENTICATION_CLIENT | Gio.DBusConnectionFlags.MESSAGE_BUS_CONNECTION
-        self.connection = Gio.DBusConnection.new_for_address_sync(address, flags, None, None)
-        self.connection.set_exit_on_close(False)
+        self.connection = connect(address)
         self.http_socket = http_socket
         self.bus = bus
         self.bus_path = f"{ROOT}/bus/{bus}"

@@ -18,7 +18,7 @@ from sse_strict import BusStream, StrictStream
 
 # For timing.py too.
 sys.path.insert(1, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from headwayd import wait_until  # noqa: E402
+from support.headwayd import wait_until  # noqa: E402
 from support import open_descriptors, require
 from unittest_tap import run_functions, select_functions
 

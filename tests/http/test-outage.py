@@ -10,7 +10,7 @@ import tempfile
 
 import harness
 from daemon_case import DOCS, example, main, wait_for
-from headwayd import UnixConnection
+from support.headwayd import UnixConnection
 from support import long, needs
 from support.requirements import find_program
 

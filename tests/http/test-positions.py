@@ -9,7 +9,7 @@ import shutil
 import signal
 
 from daemon_case import DaemonCase, main, wait_for
-from headwayd import UnixConnection, read_text
+from support.headwayd import UnixConnection, read_text
 
 
 class PositionCase(DaemonCase):

@@ -13,6 +13,7 @@ from book import KEEP_BYTES
 from event_loop import Loop
 from gate import connect
 from support import MessageBus
+from support.headwayd import start_headwayd
 
 # For a bus that is still being closed, and for a database that headwayd has not reached yet.
 TRY_AGAIN = (410, 503)
@@ -40,9 +41,9 @@ class Machine:
             *world.flags,
         ]
         env = {"GSETTINGS_SCHEMA_DIR": f"{world.setup.daemon_build}/data"}
-        with open(world.log, "a") as log:
-            self.process = world.spawn(command, env, stdout=subprocess.PIPE, stderr=log)
-        assert self.process.stdout.readline(), world.log.read_text()
+        daemon = start_headwayd(command, {**world.env, **env}, log=str(world.log))
+        world.cleanups.callback(daemon.close)
+        self.process = daemon.process
 
     def stop(self):
         self.process.terminate()

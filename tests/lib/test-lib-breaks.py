@@ -18,6 +18,7 @@ import time
 sys.dont_write_bytecode = True
 from lib_case import HEADWAYD, PATIENCE, Case, main  # noqa: E402
 from support import IS_LONG, long
+from support.headwayd import start_headwayd
 
 ROUNDS, KILLS, STOP_SECONDS, EVENTS_A_SECOND = (20, 50, 10, 2000) if IS_LONG else (2, 3, 0, 100)
 WAYS = "start", "async", "next"
@@ -110,10 +111,9 @@ class Breaks(Case):
         self.assert_losses([])
 
     def replace_daemon(self):
-        with self.daemon as old:
+        with contextlib.closing(self.daemon) as old:
             command = [HEADWAYD, "--replace", "--state-dir", f"{self.folder}/state", "--runtime-dir", f"{self.folder}/run"]
-            self.daemon = subprocess.Popen(command, env=self.env, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
-            self.assertTrue(self.daemon.stdout.readline())
+            self.daemon = start_headwayd(command, self.env, errors=subprocess.DEVNULL)
             self.assertEqual(old.wait(PATIENCE), 0)
 
     def test_a_replacement_loses_nothing(self):

@@ -7,6 +7,7 @@ import textwrap
 from unittest import mock
 
 from support import long, needs, require
+from support.headwayd import start_headwayd
 from timing import stretched
 
 require("module:gi")
@@ -79,15 +80,13 @@ class Guards(Case):
 
     def restart_with_journal(self):
         self.stop_daemon()
-        daemon = self.launch(
-            HEADWAYD, "--state-dir", f"{self.folder}/state", "--runtime-dir", f"{self.folder}/run"
-        )
-        daemon.wait_lines(1)
+        folders = ["--state-dir", f"{self.folder}/state", "--runtime-dir", f"{self.folder}/run"]
+        daemon = start_headwayd([HEADWAYD, *folders], self.env, log=f"{self.folder}/journal")
+        self.addCleanup(daemon.close)
 
         def read():
-            daemon.process.terminate()
-            self.assertEqual(daemon.wait_exit(), 0)
-            return "\n".join(daemon.err)
+            self.assertEqual(daemon.stop(), 0)
+            return daemon.errors().removesuffix("\n")
 
         return read
 

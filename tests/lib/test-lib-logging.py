@@ -239,7 +239,7 @@ class CtrlC(Case):
 
     def setUp(self):
         super().setUp()
-        self.daemon.send_signal(signal.SIGSTOP)
+        self.daemon.kill(signal.SIGSTOP)
 
     def interrupt(self, text):
         """The program has a thread that sends the signal as soon as the library has put a handler

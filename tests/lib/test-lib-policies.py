@@ -63,7 +63,7 @@ class SystemBus(Case):
         for reader in readers:
             reader.process.send_signal(signal.SIGSTOP)
         self.run_headway("pub", "news", "t", "--lines", stdin="x\n" * 3000)
-        self.daemon.terminate()
+        self.daemon.kill(signal.SIGTERM)
         self.wait(lambda: "not running" in self.run_headway("buses", status=None)[1])
         for reader in readers:
             reader.process.send_signal(signal.SIGCONT)

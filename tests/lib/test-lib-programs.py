@@ -19,6 +19,7 @@ import time
 sys.dont_write_bytecode = True
 from lib_case import HEADWAYD, Case, main, topic_lines  # noqa: E402
 from support import faketime_library, needs  # noqa: E402
+from support.headwayd import start_headwayd  # noqa: E402
 
 
 class Programs(Case):
@@ -104,7 +105,7 @@ class Programs(Case):
         )
 
     def test_an_exit_warns_once_about_unconfirmed_events(self):
-        self.daemon.send_signal(signal.SIGSTOP)
+        self.daemon.kill(signal.SIGSTOP)
         programs = [
             self.script(
                 f"""
@@ -515,7 +516,7 @@ class ProgramsOverHttp(Programs):
             capture_output=True,
         )
         self.stop_daemon()
-        daemon = self.launch(
+        command = [
             HEADWAYD,
             f"--state-dir={self.folder}/state",
             f"--runtime-dir={self.folder}/run",
@@ -523,10 +524,10 @@ class ProgramsOverHttp(Programs):
             "--http-address=https://127.0.0.1:0",
             f"--set=tls-certificate={self.folder}/cert.pem",
             f"--set=tls-key={self.folder}/key.pem",
-        )
-        return next(
-            uri for uri in json.loads(daemon.wait_lines(1)[0])["http"] if uri.startswith("https:")
-        ).rpartition(":")[2]
+        ]
+        self.daemon = start_headwayd(command, self.env, errors=subprocess.DEVNULL)
+        uris = self.daemon.ready["http"]
+        return next(uri for uri in uris if uri.startswith("https:")).rpartition(":")[2]
 
     @needs("libfaketime")
     def test_an_expired_certificate_is_named(self):

@@ -168,7 +168,7 @@ class Shortcut(ShortcutCase):
         )
 
     def test_a_call_does_not_overtake_the_lines_of_a_burst(self):
-        self.addCleanup(self.daemon.send_signal, signal.SIGCONT)
+        self.addCleanup(self.daemon.kill, signal.SIGCONT)
         self.check(
             f"""
             import threading
@@ -204,7 +204,7 @@ class Shortcut(ShortcutCase):
     def check_beside_blocked(self, first, cancels):
         """While headwayd is stopped, one thread is blocked in @first, or has cancelled it. The
         publish of another thread then has to be a call only in the second case."""
-        self.addCleanup(self.daemon.send_signal, signal.SIGCONT)
+        self.addCleanup(self.daemon.kill, signal.SIGCONT)
         self.check(
             f"""
             import concurrent.futures
@@ -372,7 +372,7 @@ class Shortcut(ShortcutCase):
         )
 
     def test_a_call_does_not_overtake_cancelled_publishes(self):
-        self.addCleanup(self.daemon.send_signal, signal.SIGCONT)
+        self.addCleanup(self.daemon.kill, signal.SIGCONT)
         self.check(
             f"""
             async def run():
@@ -474,7 +474,7 @@ class Shortcut(ShortcutCase):
 
     @long
     def test_a_publish_that_waits_for_the_socket_times_out_like_a_call(self):
-        self.addCleanup(self.daemon.send_signal, signal.SIGCONT)
+        self.addCleanup(self.daemon.kill, signal.SIGCONT)
         program = self.program(
             f"""
             client, opener = Headway.Client(retry_ms=0), Headway.Client(retry_ms=0)

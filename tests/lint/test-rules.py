@@ -21,6 +21,10 @@ RULES = {
         r"""\[\s*["']dbus-(daemon|broker)["'],\s*f?["']--""",
         'Popen(["dbus-daemon", "--session"])',
     ),
+    "only tests/unittest_tap.py prints TAP": (
+        r"""print\(.*\bnot ok\b""",
+        'print(f"not ok {number}")',
+    ),
 }
 # The benchmark runs without Meson, and so has to find the helper of another area itself.
 UNCHECKED = (

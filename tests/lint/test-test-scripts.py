@@ -11,7 +11,7 @@ import tempfile
 import unittest
 
 import unittest_tap
-from headwayd import wait_until
+from support.headwayd import wait_until
 from support import needs
 
 TESTS = pathlib.Path(__file__).resolve().parents[1]

@@ -14,7 +14,7 @@ import tempfile
 import threading
 import unittest
 
-from headwayd import PATIENCE, Headwayd, wait_until as wait_for  # noqa: F401
+from support.headwayd import PATIENCE, Headwayd, wait_until as wait_for  # noqa: F401
 from program import Program
 from unittest_tap import main  # noqa: F401
 

@@ -6,7 +6,7 @@ import json
 import subprocess
 import time
 
-from headwayd import wait_until
+from support.headwayd import wait_until
 from support import needs
 from timing import limit
 from unittest_tap import main

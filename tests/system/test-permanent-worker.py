@@ -7,7 +7,7 @@ import re
 import socket
 import time
 
-from headwayd import wait_until
+from support.headwayd import wait_until
 from support import long, needs
 from unittest_tap import main
 from user_manager import DATA, HEADWAY, STOCK, ManagerCase

@@ -11,7 +11,7 @@ import tempfile
 import threading
 import unittest
 
-from headwayd import wait_until
+from support.headwayd import wait_until
 from support import broker, needs
 
 DATA = pathlib.Path(__file__).resolve().parents[2] / "data"

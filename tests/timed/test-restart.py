@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Transient values while headwayd restarts."""
+import contextlib
 import json
 import pathlib
 import signal
@@ -52,9 +53,10 @@ class Restart(Case):
         for bus in BUSES:
             self.serve(bus, "dbus")
             self.serve(bus, "http", f"--http={self.unix_url}")
-        with self.daemon:
+        with contextlib.closing(self.daemon) as old:
             self.flags = ("--replace",)
             self.start_daemon()
+            old.wait()
         for bus in BUSES:
             for topic in "dbus", "http":
                 wait_until(lambda: len(self.history(bus, topic)) > 1, "the restored value")

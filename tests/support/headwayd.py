@@ -39,7 +39,7 @@ def read_text(path: str) -> str:
 
 
 class Headwayd:
-    """A subclass chooses the command line.
+    """The caller or a subclass chooses the command line.
 
     It can launch a new process after the last one has stopped.
     """
@@ -75,11 +75,11 @@ class Headwayd:
         """The next line of its output, empty if it ended without one."""
         assert self.process.stdout is not None
         deadline = time.monotonic() + PATIENCE
+        # select() would refuse the high descriptors of a test that has many connections.
+        poller = select.poll()
+        poller.register(self.process.stdout, select.POLLIN)
         while b"\n" not in self.output:
-            readable, _, _ = select.select(
-                [self.process.stdout], [], [], max(0.0, deadline - time.monotonic())
-            )
-            if not readable:
+            if not poller.poll(max(0.0, deadline - time.monotonic()) * 1000):
                 raise AssertionError(
                     f"headwayd said nothing within {PATIENCE} s: {self.errors()[-2000:]}"
                 )
@@ -147,6 +147,20 @@ class Headwayd:
             .rpartition(":")
         )
         return host.strip("[]"), int(port)
+
+
+def start_headwayd(
+    command: list[str], env: Mapping[str, str], log: str = "", errors: Any = None
+) -> Headwayd:
+    """Returns it once it is ready. Its messages go to the file @log, or else to @errors."""
+    daemon = Headwayd()
+    daemon.log = log
+    daemon.launch(command, env, errors=errors)
+    try:
+        return daemon.wait_ready()
+    except BaseException:
+        daemon.close()
+        raise
 
 
 class UnixConnection(http.client.HTTPConnection):
