@@ -3,7 +3,7 @@
 # deb.sh
 #
 # Builds the Debian packages in build/deb, from a copy of the sources as they are. Nothing is downloaded once the
-# packages of packages.txt are there. DEB_BUILD_OPTIONS=nocheck leaves the tests out, which take many minutes.
+# packages of packages.txt are there. DEB_BUILD_OPTIONS=nocheck leaves out the tests, which are those of `make check`.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 

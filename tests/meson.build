@@ -70,21 +70,19 @@ alias_target('test-subjects', headwayd_exe, headway_exe, http_module, schema_com
 daemon_files = [headwayd_exe, schema_compiled]
 command_files = [headway_exe, http_module]
 
-# Plain `meson test` takes about five minutes on two cores, and needs no server or network. The
-# machines that build packages can be many times slower.
+# The quick set, which plain `meson test` and `make check` run. It takes about five minutes on two
+# cores, and needs no server or network. The machines that build packages can be many times slower.
+# Fuzz tests find little without the sanitizers, so they are left to `make check-all`.
 add_test_setup('quick',
   is_default: true,
-  exclude_suites: ['clients', 'cluster', 'lint', 'long', 'slow'],
+  exclude_suites: ['clients', 'cluster', 'extended', 'fuzz', 'lint', 'long'],
   env: {'HEADWAY_SHORT': '1'},
   timeout_multiplier: 5,
 )
 add_test_setup('full')
-# The suites of an integration test that plain `meson test` has no time for.
-slow_integration = ['integration', 'slow']
-# `make check` leaves the suite `extended` to `make check-all`. Its programs are costly, or they need
+# The quick set leaves the suite `extended` to `make check-all`. Its programs take long, or they need
 # root, a namespace or a package outside the section [check] of scripts/packages.txt.
 extended_integration = ['integration', 'extended']
-slow_extended_integration = ['integration', 'slow', 'extended']
 
 subdir('support')
 subdir('base')

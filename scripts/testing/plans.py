@@ -4,7 +4,7 @@ in which build folder.
 """
 from collections.abc import Callable
 
-from .programs import Program, programs_in
+from .programs import Program, default_names, programs_in
 
 UNITS = {"unit", "fuzz"}
 # The part `daemon` has the long tests of all other areas, so that a new area is not left out.
@@ -30,8 +30,9 @@ def usual(folder: str) -> list[Program]:
 
 
 def check() -> list[Program]:
-    programs = in_suites("build", {"unit", "integration"})
-    return [program for program in programs if "extended" not in program.suites]
+    """The quick set. Meson selects it, so it is the same as that of plain `meson test`."""
+    programs = programs_in("build")
+    return [programs[name] for name in default_names("build")]
 
 
 def check_all() -> list[Program]:

@@ -86,6 +86,14 @@ def programs_in(folder: str) -> dict[str, Program]:
     }
 
 
+def default_names(folder: str) -> list[str]:
+    """The programs that plain `meson test` runs in a configured folder."""
+    command = ["meson", "test", "-C", f"{ROOT}/{folder}", "--no-rebuild", "--list"]
+    lines = subprocess.check_output(command, text=True).splitlines()
+    # A line is "headway:unit / ring", or "unit - headway:ring" in newer versions of Meson.
+    return [line.split()[-1].removeprefix("headway:") for line in lines]
+
+
 def find(address: str) -> Program:
     """Raises LookupError if there is no such program."""
     unseeded, _, seed = address.partition("@")

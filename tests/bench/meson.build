@@ -28,8 +28,8 @@ if get_option('buildtype') == 'debugoptimized' and get_option('optimization') ==
   test('bench/hot-paths', python,
     args: hot_paths_args,
     env: support_env,
-    # The flags of a distribution change the counts, so plain `meson test` leaves it out.
-    suite: ['unit', 'slow', 'extended'],
+    # The flags of a distribution change the counts, so the quick set leaves it out.
+    suite: ['unit', 'extended'],
     protocol: 'tap',
     timeout: 120,
   )
@@ -95,7 +95,7 @@ test('bench/harness', python,
   args: [files('test-bench.py'), meson.project_build_root()],
   env: test_env,
   depends: [daemon_files, command_files] + bench_tools,
-  suite: slow_extended_integration,
+  suite: extended_integration,
   protocol: 'tap',
   timeout: 150,
 )

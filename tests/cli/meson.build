@@ -16,13 +16,7 @@ test('cli-arguments', python,
   suite: 'unit',
   protocol: 'tap',
 )
-suites = {'log': slow_integration}
-foreach script : ['completion', 'input', 'run-twins']
-  suites += {script: extended_integration}
-endforeach
-foreach script : ['jobs', 'processes', 'run', 'run-callers', 'run-habits', 'scheduled', 'upgrade']
-  suites += {script: slow_extended_integration}
-endforeach
+extended = ['completion', 'input', 'jobs', 'log', 'processes', 'run', 'run-callers', 'run-habits', 'run-twins', 'scheduled', 'upgrade']
 cli_env = test_env
 cli_depends = [command_files, daemon_files]
 if get_option('b_sanitize') == 'none'
@@ -35,7 +29,7 @@ foreach script : ['admin', 'bridge', 'closed', 'completion', 'fair', 'handle', '
     args: files('test-cli-@0@.py'.format(script)),
     env: cli_env,
     depends: cli_depends,
-    suite: suites.get(script, 'integration'),
+    suite: script in extended ? extended_integration : 'integration',
     protocol: 'tap',
     timeout: 300,
   )

@@ -37,8 +37,8 @@ if get_option('b_sanitize') == 'none'
   programs += {'daemon-buffers': test_env, 'daemon-slow': test_env}
 endif
 
-suites = {'daemon-disk': slow_integration, 'daemon-watch': slow_integration}
-foreach name : ['access', 'addresses', 'buffers', 'declared', 'group-metrics', 'handlers', 'machine', 'page', 'reserve', 'shares', 'start', 'tokens', 'wear']
+suites = {}
+foreach name : ['access', 'addresses', 'buffers', 'declared', 'disk', 'group-metrics', 'handlers', 'machine', 'page', 'reserve', 'shares', 'start', 'tokens', 'watch', 'wear']
   suites += {'daemon-' + name: extended_integration}
 endforeach
 foreach name, env : programs
@@ -58,7 +58,7 @@ test('daemon-stalls-dbus-broker', python,
   args: files('test-daemon-stalls.py'),
   env: stalls_broker_env,
   depends: daemon_files,
-  suite: slow_extended_integration,
+  suite: extended_integration,
   protocol: 'tap',
   timeout: 180,
 )
@@ -68,7 +68,7 @@ if get_option('b_sanitize') == 'none'
     args: files('test-daemon-keyed-lines.py'),
     env: disk_env,
     depends: [daemon_files, failing_disk],
-    suite: slow_extended_integration,
+    suite: extended_integration,
     protocol: 'tap',
     timeout: 180,
   )

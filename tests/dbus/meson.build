@@ -14,11 +14,11 @@ dbus_test_env = test_env
 dbus_test_env.set('HEADWAY_DBUS_TEST_SERVER', dbus_test_server.full_path())
 dbus_test_env.set('PYTHONDONTWRITEBYTECODE', '1')
 
-suites = {'dbus-bridge': slow_extended_integration, 'dbus-burst': slow_extended_integration, 'dbus-flood': slow_integration}
-foreach name : ['activation', 'groups', 'strangers', 'system-bus']
+suites = {}
+foreach name : ['bridge', 'burst', 'flood', 'groups', 'strangers', 'system-bus']
   suites += {'dbus-' + name: extended_integration}
 endforeach
-foreach name : ['dbus-manager', 'dbus-bus', 'dbus-burst', 'dbus-subscription', 'dbus-signals', 'dbus-stream', 'dbus-routed', 'dbus-gates', 'dbus-handlers', 'dbus-pre-handlers', 'dbus-fetch', 'dbus-flood', 'dbus-peers', 'dbus-publisher', 'dbus-strangers', 'dbus-tools', 'dbus-system-bus', 'dbus-activation']
+foreach name : ['dbus-manager', 'dbus-bus', 'dbus-burst', 'dbus-subscription', 'dbus-signals', 'dbus-stream', 'dbus-routed', 'dbus-gates', 'dbus-handlers', 'dbus-pre-handlers', 'dbus-fetch', 'dbus-flood', 'dbus-peers', 'dbus-publisher', 'dbus-strangers', 'dbus-tools', 'dbus-system-bus']
   test(name,
     python,
     args: files('test-' + name + '.py'),
@@ -100,20 +100,32 @@ dbus_broker_env.set('HEADWAY_MESSAGE_BUS', 'dbus-broker')
 long_broker_env = dbus_broker_env
 long_broker_env.set('HEADWAY_LONG', '1')
 
-foreach name : ['dbus-disconnects', 'dbus-monitor', 'dbus-no-reply', 'dbus-objects', 'dbus-publish-text', 'dbus-turns', 'dbus-watches']
+foreach suffix, variables : {'': dbus_test_env, '-dbus-broker': dbus_broker_env}
+  test('dbus-activation' + suffix, python,
+    args: files('test-dbus-activation.py'),
+    depends: [dbus_test_server, command_files, lib_bindings],
+    protocol: 'tap',
+    suite: suffix == '' ? 'integration' : extended_integration,
+    env: variables,
+    timeout: 300,
+  )
+endforeach
+
+foreach name : ['dbus-disconnects', 'dbus-monitor', 'dbus-no-reply', 'dbus-objects', 'dbus-permissions', 'dbus-publish-text', 'dbus-turns', 'dbus-watches']
   variants = {'': proxy_env, '-dbus-broker': dbus_broker_env}
-  if name != 'dbus-publish-text'
+  if name not in ['dbus-permissions', 'dbus-publish-text']
     variants += {'-long': long_dbus_env}
   endif
   if name == 'dbus-disconnects'
     variants += {'-dbus-broker-long': long_broker_env}
   endif
+  usual_suite = name in ['dbus-objects', 'dbus-publish-text'] ? 'integration' : extended_integration
   foreach suffix, variables : variants
     test(name + suffix, python,
       args: files('test-' + name + '.py'),
-      depends: [daemon_files, command_files, proxy_client],
+      depends: [daemon_files, command_files, name == 'dbus-watches' ? proxy_client : []],
       protocol: 'tap',
-      suite: {'': extended_integration, '-dbus-broker': slow_extended_integration}.get(suffix, 'long'),
+      suite: {'': usual_suite, '-dbus-broker': extended_integration}.get(suffix, 'long'),
       env: variables,
       timeout: 300,
     )

@@ -3,10 +3,11 @@
 
 from xml.etree import ElementTree
 
-from daemon_harness import Gio, GLib
+from daemon_harness import ROOT, SUBSCRIPTION, Gio, GLib
 
 PROPERTIES = "org.freedesktop.DBus.Properties"
 INTROSPECTABLE = "org.freedesktop.DBus.Introspectable"
+SUBSCRIPTIONS = ROOT + "/subscription"
 TYPES = {bool: "b", int: "i", str: "s", list: "as"}
 
 
@@ -67,3 +68,16 @@ class Signals:
         for path, (_, values, _) in self.so_far():
             merged.setdefault(path, {}).update(values)
         return merged
+
+
+def last_element(path):
+    return path.rpartition("/")[2]
+
+
+def list_principals(client, path):
+    return client.call(path, SUBSCRIPTION, "ListPrincipals")[0]
+
+
+def publish_as(client, *principals, size=10):
+    events = [("t", f'"{"x" * size}"', options(principal=name)) for name in principals]
+    client.bus("b", "PublishMany", "(a(ssa{sv})a{sv})", events, {})

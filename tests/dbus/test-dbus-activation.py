@@ -2,7 +2,9 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """When the message bus cannot start headwayd, the command and the library report its reason.
 
-On both system message buses.
+HEADWAY_MESSAGE_BUS selects the message bus. dbus-broker activates services only as a system bus,
+which needs a mount namespace. dbus-daemon runs as a session bus, which needs neither privileges nor
+the configuration of the system bus.
 """
 
 from __future__ import annotations
@@ -19,8 +21,9 @@ from harness import DEADLINE, NAME, ROOT, Client, Refused, Suite, same
 from support import MessageBus
 
 suite = Suite()
+KIND = "session" if MessageBus.CHOSEN == "dbus-daemon" else "system"
 
-# No systemd is on these message buses, so dbus-broker cannot start the unit, and dbus-daemon runs
+# No systemd is on the message bus, so dbus-broker cannot start the unit, and dbus-daemon runs
 # the program itself.
 SERVICE = (
     f"[D-BUS Service]\nName={NAME}\nExec=/bin/false\nUser=root\nSystemdService=headwayd.service\n"
@@ -71,15 +74,16 @@ def by_library(address: str) -> str:
     return done.stdout
 
 
-def check(title: str, publish: Callable[[str], str], is_installed: bool, *_: object) -> str | None:
-    if problem := MessageBus.missing("system", title):
+def check(publish: Callable[[str], str], is_installed: bool, *_: object) -> str | None:
+    if problem := MessageBus.missing(KIND, MessageBus.CHOSEN):
         return problem
     with tempfile.TemporaryDirectory(prefix="headway-dbus-") as folder:
         services = pathlib.Path(folder, "system-services")
         services.mkdir()
         if is_installed:
             (services / f"{NAME}.service").write_text(SERVICE)
-        message_bus = MessageBus(folder, "system", title)
+        rules = f"<servicedir>{services}</servicedir>" if KIND == "session" else ""
+        message_bus = MessageBus(folder, KIND, MessageBus.CHOSEN, rules)
         try:
             reason, said = ask_for_the_reason(message_bus), publish(message_bus.address)
         finally:
@@ -94,14 +98,13 @@ def check(title: str, publish: Callable[[str], str], is_installed: bool, *_: obj
 # A build with sanitizers has no bindings, because Python cannot load such a library.
 CLIENTS = (by_command, by_library) if "LIBRARY_DIR" in os.environ else (by_command,)
 
-for title in MessageBus.PROGRAMS:
-    for client in CLIENTS:
-        for what, has_service in ("a_failed_activation_keeps_the_reason", True), (
-            "a_missing_service_is_no_failed_activation",
-            False,
-        ):
-            case = functools.partial(check, title, client, has_service)
-            case.__name__ = f"{what}_{client.__name__}_under_{title}"
-            suite.test(case)
+for client in CLIENTS:
+    for what, has_service in (
+        ("a_failed_activation_keeps_the_reason", True),
+        ("a_missing_service_is_no_failed_activation", False),
+    ):
+        case = functools.partial(check, client, has_service)
+        case.__name__ = f"{what}_{client.__name__}_under_{MessageBus.CHOSEN}"
+        suite.test(case)
 
 suite.main()

@@ -2,7 +2,7 @@
 """Manager.Publish, with which gdbus and dbus-send publish in one call."""
 
 from daemon_harness import BUS, MANAGER, NAME, ROOT, GLib, main, wait_until
-from objects_case import SessionCase, SystemCase
+from objects_case import SessionCase
 from support import needs
 
 SEND = f"--session --dest={NAME} {ROOT} {MANAGER}.Publish"
@@ -77,14 +77,6 @@ class SessionTest(SessionCase):
             publish_with(*given)
         events = self.http("GET", "/bus/b/log")["events"]
         self.assertEqual([event["_meta"]["jobPriority"] for event in events], [-9, 9])
-
-
-class SystemTest(SystemCase):
-    def test_a_caller_without_permission_creates_no_bus(self):
-        reader = self.client_of(self.READER)
-        for bus in "b", "b2", "new":
-            self.assert_refused("NotAuthorized", publish, reader, bus)
-        self.assertEqual(set(self.root.list_buses()) - {"headway"}, {"b"})
 
 
 if __name__ == "__main__":

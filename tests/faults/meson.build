@@ -5,7 +5,7 @@ foreach program : ['dbus-daemon', 'dbus-broker']
   faults = {'args': files('test-faults.py'), 'depends': daemon_files, 'protocol': 'tap'}
   test('faults-' + program, python,
     env: faults_env,
-    suite: slow_extended_integration + (program == 'dbus-broker' ? ['long'] : []),
+    suite: extended_integration + (program == 'dbus-broker' ? ['long'] : []),
     timeout: 240,
     kwargs: faults,
   )

@@ -25,7 +25,7 @@ foreach name : sized_tests
     'protocol': 'tap',
     'timeout': 900,
   }
-  test('groups-' + name, python, env: test_env, suite: name == 'limits' ? slow_extended_integration : 'integration', kwargs: script)
+  test('groups-' + name, python, env: test_env, suite: name == 'limits' ? extended_integration : 'integration', kwargs: script)
   test('groups-' + name + '-long', python, env: long_env, suite: 'long', kwargs: script)
 endforeach
 
@@ -35,7 +35,7 @@ foreach name : ['crashes', 'listing', 'results', 'states']
     depends: [daemon_files],
     env: test_env,
     protocol: 'tap',
-    suite: name == 'results' ? slow_integration : 'integration',
+    suite: name == 'results' ? extended_integration : 'integration',
     timeout: 300,
   )
 endforeach

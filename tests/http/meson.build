@@ -54,7 +54,7 @@ foreach name, suite : {
   'input': 'integration',
   'entrance': 'integration',
   'stream': 'integration',
-  'publish': slow_extended_integration,
+  'publish': extended_integration,
   'bus': 'long',
   'routed': 'long',
   'rates': 'long',
@@ -97,7 +97,7 @@ foreach name : [
     suite: {
       'https': extended_integration,
       'outage': 'clients',
-      'refusals': slow_integration,
+      'refusals': extended_integration,
     }.get(name, 'integration'),
     timeout: 120,
   )

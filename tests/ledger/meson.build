@@ -11,7 +11,7 @@ test('ledger-command', python,
   env: test_env,
   depends: [daemon_files, command_files],
   protocol: 'tap',
-  suite: slow_integration,
+  suite: extended_integration,
   timeout: 400,
 )
 
@@ -23,7 +23,7 @@ if has_bindings and has_cluster and get_option('b_sanitize') == 'none'
       'depends': [daemon_files, command_files, lib_bindings],
       'protocol': 'tap',
     }
-    test(name, python, env: test_env, suite: slow_extended_integration, timeout: 1200, kwargs: script)
+    test(name, python, env: test_env, suite: extended_integration, timeout: 1200, kwargs: script)
     test(name + '-long', python, env: long_env, suite: 'long', timeout: 7200, kwargs: script)
   endforeach
 endif

@@ -65,6 +65,8 @@ class Project(unittest.TestCase):
             "project('headway', 'c')",
             "subdir('src/cli')",
             "alias_target('test-subjects', command)",
+            "add_test_setup('quick', is_default: true, "
+            "exclude_suites: ['clients', 'extended', 'lint', 'long'])",
         ]
         for name, (_, suite, needs_command) in PROGRAMS.items():
             cls.write(cls.script_of(name), PASSING)

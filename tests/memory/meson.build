@@ -5,7 +5,7 @@ foreach name : ['memory-bound', 'memory-shedding']
     env: test_env,
     depends: daemon_files,
     protocol: 'tap',
-    suite: slow_extended_integration,
+    suite: extended_integration,
     timeout: 900,
   )
 endforeach

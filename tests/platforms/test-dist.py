@@ -46,16 +46,16 @@ class Dist(PlatformCase):
         # Other tests cover optimized builds, which take three times as long.
         self.shell(f"{AS_PACKAGER} meson setup build -Doptimization=0 -Ddebug=false")
         records = self.meson_test()
-        for name in "ring", "fuzz-json", "http/publish-protocol":
+        for name in "ring", "base-json", "http/publish-protocol":
             self.assertEqual(records[name]["result"], "OK")
         self.assertIn("# SKIP the Python module gi is missing", records["dbus-bus"]["stdout"])
 
     def test_2_with_a_message_bus_and_pygobject(self):
         self.shell(f"{APT} install dbus-daemon python3-gi")
         records = self.meson_test()
-        for name in "cli-sub", "daemon-start", "dbus-bus", "lib-api":
+        for name in "cli-sub", "daemon-storage", "dbus-activation", "dbus-bus", "lib-api":
             self.assertEqual(records[name]["result"], "OK")
-        self.assertIn("# SKIP jq is missing", records["cli-input"]["stdout"])
+        self.assertIn("# SKIP curl is missing", records["http/docs"]["stdout"])
 
 
 if __name__ == "__main__":

@@ -29,7 +29,7 @@ test('store-topic-index', python,
   args: files('test-topic-index.py'),
   env: test_env,
   depends: [daemon_files],
-  suite: slow_extended_integration + 'long',
+  suite: extended_integration + 'long',
   protocol: 'tap',
   timeout: 180,
 )
