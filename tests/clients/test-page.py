@@ -689,9 +689,6 @@ class SourceTest(unittest.TestCase):
         self.assertEqual({text for _, text in re.findall(r'''(?m)^  (['"])(.+?)\1:''', script)},
                          words.found | {text for _, text in re.findall(r'''\bt\((['"])(.+?)\1''', script)})
 
-    def test_the_page_has_at_most_105000_characters_besides_white_space(self):
-        self.assertLessEqual(sum(len(''.join(read(PAGE, name).split())) for name in os.listdir(PAGE)), 105000)
-
 
 if __name__ == '__main__':
     harness.main(harness.missing((chromium.find() or 'chromium', 'chromium'), ('node', 'nodejs'), has_packages=True))

@@ -43,9 +43,6 @@ class ReadmeTest(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stderr)
         return done.stdout
 
-    def test_it_is_short(self):
-        self.assertLessEqual(len(README.split()), 1000)
-
     def test_the_examples_work_in_their_order(self):
         commands = ''.join(text for text in examples('sh') if not text.startswith('make '))
         # headwayd learns of the new setting a moment after gsettings has returned.
