@@ -75,5 +75,6 @@ for part; do
     fi
     count=$(grep -E '^[0-9]+ passed, ' "$log" | tail -n 1) || count='no result; see above'
     summary+=("$part: $count, in $(((SECONDS - began + 30) / 60)) minutes")
+    mapfile -t -O "${#summary[@]}" summary < <(sed -n 's/^repeated: /    &/p' "$log")
     mapfile -t -O "${#repeats[@]}" repeats < <(sed -n 's|^To repeat what failed: .*scripts/run-tests.py ||p' "$log")
 done

@@ -8,7 +8,8 @@ of each program is kept in FOLDER/test-logs. The summary
 "N passed, N failed" counts cases, and a program that fails as a whole, by a crash or a leak, as one
 more. With CI=true a skipped case is a failed one, unless its reason begins with "only with", and so
 names another version of a tool. With HEADWAY_REQUIRE_TOOLS=1 on Debian 12 or 13, so is a case that
-is skipped because a tool "is missing".
+is skipped because a tool "is missing". The summary also names each case that @stretched had to
+repeat, because the failure that caused it may be an intermittent fault.
 
 If HEADWAY_RESULTS names a file, each result is added to it. A program whose result is already there
 does not run again, but counts in the summary and the exit status.
@@ -122,6 +123,9 @@ def summarize(results: list[Result], options: list[str]) -> None:
     ]
     for line in skipped:
         print(f"skipped: {line}")
+    for result in results:
+        for line in result.repeated:
+            print(f"repeated: {result.program.address}:{line}")
     # A log of CI may be kept from its end only, so the failures come last.
     for result in bad:
         explain(result)

@@ -17,11 +17,17 @@ def limit(seconds, guard=None):
     return seconds if IS_TIMED else guard or seconds + 20
 
 
+def report_repetition(failure):
+    """scripts/run-tests.py looks for this line, and names the running case in its summary."""
+    print(f"# again with longer times, after: {failure}", flush=True)
+
+
 def stretched(case):
     """For a case that must act before a timer of the program runs out.
 
     It multiplies that time by its last argument,
     which is 1 at first and grows if the case fails. A fault of the program fails with every factor.
+    An intermittent fault may not, so each repetition is reported.
     """
 
     def run(*arguments):
@@ -29,10 +35,7 @@ def stretched(case):
             try:
                 return case(*arguments, factor)
             except Exception:
-                print(
-                    f"# again with longer times, after: {traceback.format_exc().splitlines()[-1][:200]}",
-                    flush=True,
-                )
+                report_repetition(traceback.format_exc().splitlines()[-1][:200])
             if arguments and isinstance(arguments[0], unittest.TestCase):
                 arguments[0].doCleanups()
                 arguments[0].setUp()

@@ -33,6 +33,8 @@ SANITIZER_SLOWDOWN = 3
 TAP_CASE = re.compile(
     r"(?m)^(not )?ok\b ?(\d*)(?: (?!#)(?:- )?(.*?))??(?: \([\d.]+ s\))?( # (?i:skip)\b.*)?$"
 )
+# @stretched in tests/timing.py prints this before the line of its case.
+REPETITION = re.compile(r"(?m)^# again with longer times, after: (.*)")
 TAP_BAIL_OUT = re.compile(r"(?m)^Bail out!")
 GTEST_SEED = re.compile(r"(?m)^# random seed: (\w+)")
 TAP_PLAN = re.compile(r"(?m)^1\.\.(\d+)(.*)")
@@ -47,6 +49,7 @@ class Result:
     passed: list[str] = dataclasses.field(default_factory=list)
     failed: list[str] = dataclasses.field(default_factory=list)
     skipped: list[str] = dataclasses.field(default_factory=list)
+    repeated: list[str] = dataclasses.field(default_factory=list)  # each with its failure
     problem: str = ""  # what is wrong with the program as a whole, such as a crash or a leak
     seed: str = ""  # of a GTest program
 
@@ -84,6 +87,15 @@ def find_aborted_case(program: Program, index: int) -> str:
     return str(paths[index]) if index < len(paths) else ""
 
 
+def find_repetitions(text: str) -> list[str]:
+    found = []
+    for repetition in REPETITION.finditer(text):
+        case = TAP_CASE.search(text, repetition.end())
+        name = (case[3] or case[2]) if case else "an unfinished case"
+        found.append(f"{name}, after {repetition[1]}")
+    return found
+
+
 def read_cases(result: Result, text: str, status: int) -> None:
     cases = TAP_CASE.findall(text) if result.program.is_tap else []
     for is_failed, number, name, skip in cases:
@@ -92,6 +104,7 @@ def read_cases(result: Result, text: str, status: int) -> None:
         )
     plan, seed = TAP_PLAN.search(text), GTEST_SEED.search(text)
     result.seed = seed[1] if seed else ""
+    result.repeated = find_repetitions(text)
     if status == STATUS_SKIPPED or (
         status == 0 and plan is not None and plan[1] == "0" and not result.program.case
     ):

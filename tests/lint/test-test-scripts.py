@@ -7,6 +7,7 @@ import shlex
 import shutil
 import signal
 import subprocess
+import sys
 import tempfile
 import unittest
 
@@ -41,6 +42,15 @@ PASSING = "echo 1..1; echo ok 1 A.test_a"
 SECOND_FAILS = """
     if [ "$HEADWAY_CASE" = A.test_b ]; then echo 1..1; else echo 1..2; echo ok 1 A.test_a; fi
     echo 'not ok 2 A.test_b'; echo '# the reason'; exit 1"""
+
+STRETCHED = f"""PYTHONPATH={shlex.quote(str(TESTS))} {shlex.quote(sys.executable)} -B -c '
+import timing, unittest, unittest_tap
+class A(unittest.TestCase):
+    def test_a(self): pass
+    @timing.stretched
+    def test_b(self, factor): assert factor > 1, "too late"
+    def test_c(self): pass
+unittest_tap.main()'"""
 
 
 @needs("git")
@@ -207,6 +217,14 @@ class Running(Project):
             done.stdout, r"\[1/2\] ok +build/.*\n.*\[2/2\] ok +build/.*\n2 passed, 0 failed\n$"
         )
         self.assertTrue((self.root / "build/src/cli/headway").exists())
+
+    def test_the_summary_names_a_case_that_passed_only_with_longer_times(self):
+        self.write(self.script_of("http/log-long"), STRETCHED)
+        line = "repeated: build/http/log-long:A.test_b, after AssertionError: too late\n"
+        done = self.call("scripts/check-long.sh", "daemon")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertIn(f"\n{line}3 passed, 0 failed\n", done.stdout)
+        self.assertTrue(done.stdout.endswith(f" minutes\n    {line}"), done.stdout)
 
     def test_the_last_line_repeats_only_the_failed_case(self):
         output = self.run_one(SECOND_FAILS, "--short")

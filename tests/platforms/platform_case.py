@@ -7,6 +7,7 @@ import subprocess
 import unittest
 
 from support import needs
+from timing import report_repetition
 from unittest_tap import diagnose
 
 PLATFORM = pathlib.Path(__file__).resolve().parents[2] / "scripts/platform.sh"
@@ -44,6 +45,8 @@ class PlatformCase(unittest.TestCase):
         output = self.shell(script)
         self.assertRegex(output, r"(?m)^[1-9]\d* passed, 0 failed")
         diagnose("\n".join(re.findall(r"(?m)^(?:skipped: |\d+ passed, ).*", output)))
+        for line in re.findall(r"(?m)^repeated: (.*)", output):
+            report_repetition(line)
         return output
 
 
