@@ -102,7 +102,7 @@ test('bench/harness', python,
 
 # All of 20 000 events at once, in each way of reading, beside Redis and NATS.
 test('bench/burst', python,
-  args: [files('burst.py')],
+  args: [files('burst.py'), '--runs=10'],
   env: test_env,
   depends: [daemon_files, command_files],
   suite: 'long',

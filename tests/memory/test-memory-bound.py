@@ -3,7 +3,8 @@
 """Whatever a caller holds, the anonymous memory of headwayd stays within the bound of bound.py.
 
 Each case is a holding, a caller and a pace, such as `Bound.test_stream_ticket_stalled`.
-HEADWAY_CALLER selects the cases of one caller.
+The suite `long` has every holding at every pace, and the callers take turns. With HEADWAY_SOAK=1 it
+has every caller too. HEADWAY_CALLER selects the cases of one caller.
 """
 
 from __future__ import annotations
@@ -20,6 +21,8 @@ from holdings import HOLDINGS, Holding
 from memory_case import MemoryCase, Writer
 from scene import IDLE, STALLED, TRICKLE, Scene
 from support import IS_LONG, long
+from support.sizes import by_name_only
+from timing import SOAK
 
 LIMIT = (512 if IS_LONG else 16) * MIB
 # A caller tries to hold this many times the limit and the pools.
@@ -91,22 +94,28 @@ class Bound(MemoryCase):
 
 
 def cases() -> Iterator[tuple[Holding, type[Caller], str, bool]]:
-    """The last value says whether it is in the sample, in which the callers take turns."""
-    turn = 0
+    """The last value says whether it is the turn of that caller, for this holding and pace."""
+    # The holdings of the sample have their own count, so that the callers take turns there too.
+    counts = {True: itertools.count(), False: itertools.count()}
     for holding in HOLDINGS:
         kinds = [kind for kind in CALLERS if holding.needs in kind.abilities]
-        for kind, pace in itertools.product(kinds, holding.paces):
-            if os.environ.get("HEADWAY_CALLER", kind.name) == kind.name:
-                is_its_turn = kind is kinds[turn % len(kinds)]
-                yield holding, kind, pace, pace == holding.sample and is_its_turn
-        turn += bool(holding.sample)
+        turn = next(counts[bool(holding.sample)])
+        for pace in sorted(holding.paces, key=lambda pace: pace != holding.sample):
+            for kind in kinds:
+                if os.environ.get("HEADWAY_CALLER", kind.name) == kind.name:
+                    yield holding, kind, pace, kind is kinds[turn % len(kinds)]
+            turn += 1
 
 
-def add_case(holding: Holding, kind: type[Caller], pace: str, is_in_sample: bool) -> None:
+def add_case(holding: Holding, kind: type[Caller], pace: str, is_its_turn: bool) -> None:
     def test(self: Bound) -> None:
         self.judge(holding, kind, pace)
 
-    setattr(Bound, f"test_{holding.name}_{kind.name}_{pace}", long(test, also_small=is_in_sample))
+    if is_its_turn or SOAK > 1:
+        long(test, also_small=is_its_turn and pace == holding.sample)
+    else:
+        by_name_only(test)
+    setattr(Bound, f"test_{holding.name}_{kind.name}_{pace}", test)
 
 
 for case in cases():

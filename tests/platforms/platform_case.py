@@ -72,6 +72,3 @@ class ReadmeChecks:
 
     def test_4_deb(self):
         self.shell("make deb")
-
-    def test_5_check_all(self):
-        self.assert_tests_pass(f"{self.with_results} make check-all")

@@ -8,6 +8,10 @@ from unittest_tap import main
 class Debian13(ReadmeChecks, PlatformCase):
     system = "trixie-test"
 
+    def test_5_check_all(self):
+        """Debian 12 has no such case, because `.ci/run` runs `make check-all` on that release."""
+        self.assert_tests_pass(f"{self.with_results} make check-all")
+
 
 if __name__ == "__main__":
     main()

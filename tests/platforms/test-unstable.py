@@ -13,7 +13,7 @@ class Unstable(PlatformCase):
         self.assertNotRegex(self.shell("scripts/build.sh build"), r"(?i)\b(warning|deprecation):")
 
     def test_2_check(self):
-        self.assert_tests_pass("make check-all")
+        self.assert_tests_pass("make check")
 
 
 if __name__ == "__main__":

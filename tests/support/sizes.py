@@ -21,6 +21,12 @@ def long(case=None, *, also_small=False):
     return mark if case is None else mark(case)
 
 
+def by_name_only(case):
+    """Leaves a case out of every suite. It still runs when it is named."""
+    case.is_in_this_suite = False
+    return case
+
+
 def is_selected(case, default=not IS_LONG):
     """Whether this run includes a function or a class. @default applies if it has no mark."""
     return getattr(case, "is_in_this_suite", default)
