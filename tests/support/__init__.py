@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""What the Python tests of all areas share. CONTRIBUTING.md shows how to use it."""
+"""What the Python tests of all areas share. tests/README.md shows how to use it."""
 
 from .descriptors import open_descriptors
 from .message_bus import MessageBus
