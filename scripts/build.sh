@@ -41,9 +41,19 @@ if $has_site; then
     [[ ! -f $folder/build.ninja ]] || ninja -C "$folder" --quiet build.ninja
 fi
 
+# After `meson configure`, Meson reads the whole project again, even if no value has changed.
+has_settings()
+{
+    python3 -c '
+import json, sys
+values = {option["name"]: option["value"] for option in json.load(sys.stdin)}
+present = {f"-D{name}={value if isinstance(value, str) else json.dumps(value)}" for name, value in values.items()}
+sys.exit(not present.issuperset(sys.argv[1:]))' "${settings[@]}" < "$folder/meson-info/intro-buildoptions.json"
+}
+
 if [[ ! -f $folder/build.ninja ]]; then
     meson setup "$folder" "${options[@]}" "${settings[@]}"
-elif [[ ${#settings[@]} -gt 0 ]]; then
+elif [[ ${#settings[@]} -gt 0 ]] && ! has_settings; then
     meson configure "$folder" "${settings[@]}"
 fi
 # Meson checks new options, and learns their targets, only in this step.

@@ -38,6 +38,10 @@ class SiteOption(unittest.TestCase):
         (self.folder / "sphinx").touch()
         self.build("--site", "build", "site")
         self.assertTrue((self.folder / "build/html").exists())
+        # Asking for the same settings again must not make Meson read the project again.
+        written = (self.folder / "build/build.ninja").stat().st_mtime_ns
+        self.build("--configure", "--site", "build")
+        self.assertEqual((self.folder / "build/build.ninja").stat().st_mtime_ns, written)
 
     def test_without_sphinx_the_folder_stays_usable(self):
         self.build("--site", "build", "site", status=1)
