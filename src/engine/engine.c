@@ -114,6 +114,7 @@ hw_engine_publish (
 {
   GError *error = NULL;
 
+  self->budget->now = now;
   if (G_UNLIKELY (caller->standing != NULL && caller->standing->file != NULL))
     note_program (self, caller->standing, batch);
   if (!check_batch (self, caller, bus, batch, now, &error))

@@ -222,6 +222,128 @@ test_saved (void)
   g_assert_cmpuint (second.first_id, ==, 7);
 }
 
+/* Two buses that share a budget, in which an account has room for some hundred keys. */
+typedef struct
+{
+  HwLimits limits;
+  HwBudget *budget; /* owned */
+  Fixture buses[2];
+  guint n_published;
+} Crowd;
+
+static void
+set_up_crowd (Crowd *self)
+{
+  self->limits = (HwLimits){ .memory_max_bytes = 256 * 1024, .store_max_bytes = 1 << 30 };
+  self->budget = hw_budget_new (&self->limits);
+  for (Fixture *bus = self->buses; bus < self->buses + G_N_ELEMENTS (self->buses); bus++)
+    {
+      hw_usage_init (&bus->usage, self->budget);
+      hw_usage_set_name (&bus->usage, bus == self->buses ? "a" : "b");
+      bus->keys = hw_keys_new (&bus->usage);
+      bus->principals = hw_principal_table_new ();
+    }
+}
+
+static void
+tear_down_crowd (Crowd *self)
+{
+  tear_down (&self->buses[0]);
+  tear_down (&self->buses[1]);
+  hw_budget_unref (self->budget);
+}
+
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (Crowd, tear_down_crowd)
+
+typedef enum
+{
+  PUBLISHED,
+  REPEATED,
+  REFUSED,
+} Outcome;
+
+/* Publishes with the key @number at @seconds. Ten keys in a row have the same principal. */
+static Outcome
+try_key (Crowd *self, guint bus, guint32 account, guint number, guint seconds)
+{
+  g_autofree char *key = g_strdup_printf ("k%05u", number);
+  g_autofree char *principal = g_strdup_printf ("p%04u", number / 10);
+  g_auto (TestResult) result = { 0 };
+  g_autoptr (GError) error = NULL;
+  HwBatch *batch = make (&self->buses[bus], key, principal, "1", &result);
+
+  batch->account = account;
+  self->budget->now = (HwInstant){ .real_us = seconds * G_TIME_SPAN_SECOND + number };
+  if (hw_keys_claim (self->buses[bus].keys, batch, NULL, SECONDS, self->budget->now, &error))
+    {
+      publish (batch, ++self->n_published);
+      return PUBLISHED;
+    }
+  if (error == NULL)
+    return REPEATED;
+  g_assert_error (error, HW_ERROR, HW_ERROR_QUOTA_EXCEEDED);
+  hw_batch_free (batch);
+  return REFUSED;
+}
+
+/* Returns: the first number of a key that is refused. */
+static guint
+fill_quota (Crowd *self, guint bus, guint32 account, guint first, guint seconds)
+{
+  while (try_key (self, bus, account, first, seconds) == PUBLISHED)
+    first++;
+  return first;
+}
+
+static void
+test_the_oldest_keys_of_any_bus_make_room (void)
+{
+  g_auto (Crowd) crowd = { 0 };
+  guint next;
+
+  set_up_crowd (&crowd);
+  g_assert_cmpint (try_key (&crowd, 0, 6, 9000, 0), ==, PUBLISHED);
+  g_assert_cmpint (try_key (&crowd, 0, 8, 9010, 0), ==, PUBLISHED);
+  for (guint i = 0; i < 4; i++)
+    g_assert_cmpint (try_key (&crowd, i % 2, 7, i, 1), ==, PUBLISHED);
+  next = fill_quota (&crowd, 1, 7, 4, 100);
+
+  g_assert_cmpint (try_key (&crowd, 1, 7, next, 120), ==, REFUSED);
+  g_assert_cmpint (try_key (&crowd, 0, 7, 0, 122), ==, REPEATED);
+  g_assert_cmpint (try_key (&crowd, 1, 7, next++, 122), ==, PUBLISHED);
+  g_assert_cmpint (try_key (&crowd, 1, 7, 1, 122), ==, REPEATED);
+  g_assert_cmpuint (fill_quota (&crowd, 1, 7, next, 122), ==, next + 3);
+
+  /* Only the four old keys have gone, and none of another account. */
+  for (guint i = 0; i < next + 3; i++)
+    g_assert_cmpint (try_key (&crowd, i < 4 ? i % 2 : 1, 7, i, 122), ==,
+                     i < 4 ? REFUSED : REPEATED);
+  g_assert_cmpint (try_key (&crowd, 0, 6, 9000, 122), ==, REPEATED);
+  g_assert_cmpint (try_key (&crowd, 0, 8, 9010, 122), ==, REPEATED);
+}
+
+static void
+test_old_keys_make_room_for_other_state (void)
+{
+  const HwCost value = { .memory = 1000 };
+  g_auto (Crowd) crowd = { 0 };
+  HwUsage *usage = &crowd.buses[1].usage;
+  g_autoptr (GError) error = NULL;
+  guint64 full;
+
+  set_up_crowd (&crowd);
+  fill_quota (&crowd, 0, 7, 0, 0);
+  full = hw_budget_get_memory (crowd.budget);
+  crowd.budget->now.real_us = 121 * G_TIME_SPAN_SECOND;
+  /* Without an error, the caller only asks whether there is room to spare. */
+  g_assert_false (hw_usage_check (usage, 7, value, HW_PRIORITY_NORMAL, NULL));
+  g_assert_cmpuint (hw_budget_get_memory (crowd.budget), ==, full);
+  g_assert_true (hw_usage_check (usage, 7, value, HW_PRIORITY_NORMAL, &error));
+  g_assert_no_error (error);
+  g_assert_cmpuint (full - hw_budget_get_memory (crowd.budget), >=, 1000);
+  g_assert_cmpuint (full - hw_budget_get_memory (crowd.budget), <, 1200);
+}
+
 int
 main (int argc, char **argv)
 {
@@ -234,6 +356,10 @@ main (int argc, char **argv)
   g_test_add_func ("/keys/refused/uses-no-key", test_refused_publish_uses_no_key);
   g_test_add_func ("/keys/belongs-to-its-principal", test_other_principal);
   g_test_add_func ("/keys/expires", test_expires);
+  g_test_add_func ("/keys/full-quota/the-oldest-of-any-bus-make-room",
+                   test_the_oldest_keys_of_any_bus_make_room);
+  g_test_add_func ("/keys/full-quota/old-ones-make-room-for-other-state",
+                   test_old_keys_make_room_for_other_state);
   g_test_add_func ("/keys/saved", test_saved);
 
   return g_test_run ();

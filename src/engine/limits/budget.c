@@ -40,6 +40,7 @@ budget_clear (gpointer data)
   hw_ledger_unref (self->loaded.memory);
   hw_ledger_unref (self->loaded.overdraft);
   hw_ledger_unref (self->history);
+  g_clear_pointer (&self->oldest_keys, g_tree_unref);
   for (guint i = 0; i < HW_N_RESOURCES; i++)
     hw_holdings_clear (&self->buses[i]);
 }
@@ -300,6 +301,16 @@ check_memory (HwBudget *self, guint32 account, guint64 bytes, HwPriority priorit
   return hw_budget_blame (self, HW_RESOURCE_MEMORY, error);
 }
 
+/* An exchange for keys leaves the account's memory as it was, so it needs no second check. */
+static gboolean
+check_or_reclaim_memory (
+  HwBudget *self, guint32 account, guint64 bytes, HwPriority priority, GError **error)
+{
+  return check_memory (self, account, bytes, priority, NULL) ||
+         (error != NULL && ((self->reclaim != NULL && self->reclaim (self, account, bytes)) ||
+                            check_memory (self, account, bytes, priority, error)));
+}
+
 static gboolean
 check_overdraft (HwBudget *self,
                  guint32 account,
@@ -324,7 +335,7 @@ hw_usage_check (HwUsage *self, guint32 account, HwCost cost, HwPriority priority
 
   return budget->limits == NULL ||
          ((cost.memory <= 0 ||
-           check_memory (budget, account, (guint64) cost.memory, priority, error)) &&
+           check_or_reclaim_memory (budget, account, (guint64) cost.memory, priority, error)) &&
           check_overdraft (budget, account, budget->reserved,
                            overdraft + (guint64) MAX (cost.bus_disk, 0), priority, error));
 }

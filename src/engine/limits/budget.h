@@ -13,6 +13,7 @@
 #pragma once
 
 #include "base/limits.h"
+#include "base/types.h"
 #include "engine/limits/shares.h"
 
 G_BEGIN_DECLS
@@ -58,7 +59,9 @@ typedef enum
 } HwResource;
 
 /* The state of all buses of an engine. A GRcBox, which the engine and each HwUsage hold. */
-typedef struct
+typedef struct _HwBudget HwBudget;
+
+struct _HwBudget
 {
   const HwLimits *limits; /* borrowed, nullable: nothing is refused */
   guint32 own_uid;        /* the user of headwayd, who like root has no quota */
@@ -81,7 +84,13 @@ typedef struct
   /* The account that last asked for more memory than is free, or HW_UID_NOBODY. If the next count
    * finds too much memory in use, the rings of this account are the first to lose events. */
   guint32 debtor;
-} HwBudget;
+
+  /* Old idempotency keys make room for what would otherwise be refused. The first key sets up
+   * the next two members; see forget_old_keys() in keys.c. */
+  GTree *oldest_keys;                                                   /* owned, nullable */
+  gboolean (*reclaim) (HwBudget *self, guint32 account, guint64 bytes); /* nullable */
+  HwInstant now; /* the time of the latest publish, by which the age of keys is judged */
+};
 
 /* The state of one bus. Its log embeds it. */
 typedef struct
@@ -114,7 +123,8 @@ void hw_usage_clear (HwUsage *self);
 void hw_usage_configure (HwUsage *self, const HwBusOptions *options);
 
 /* Whether @account may add @cost. FALSE with QUOTA_EXCEEDED. This charges nothing, but may make
- * @account the `debtor` of the budget. */
+ * @account the `debtor` of the budget. A caller that passes @error is about to refuse a request, so
+ * old keys of @account are first forgotten in exchange for the memory. */
 gboolean hw_usage_check (
   HwUsage *self, guint32 account, HwCost cost, HwPriority priority, GError **error);
 /* Returns: how many times @account may add @cost with HW_PRIORITY_NORMAL, at most G_MAXINT32. */

@@ -8,13 +8,17 @@
 
 #include <string.h>
 
-/* Keys of one bus. Beyond them the principal that has most loses its oldest. */
+/* The most keys of one bus. Beyond that, the principal with the most keys loses its oldest. */
 #define KEYS_MAX 65536
 
 /* When the budget is short, a principal with more keys than this loses its oldest for a new one. */
 #define PRINCIPAL_KEYS_MIN 256
 
-/* Bytes beside key and principal: in memory, and in the record. */
+/* An account whose memory is used up keeps its keys for this long all the same. That is several
+ * times as long as the clients repeat a publish by default. */
+#define KEPT_SECONDS_MIN 120
+
+/* The bytes that a key takes besides its text and its principal: in memory, and in its record. */
 #define MEMORY_EXTRA 176
 #define RECORD_EXTRA 64
 
@@ -78,6 +82,22 @@ key_equal (gconstpointer a, gconstpointer b)
          strcmp (first->text, second->text) == 0;
 }
 
+/* The order of `oldest_keys` of the budget: by account, and then by age. */
+static int
+compare_keys (gconstpointer a, gconstpointer b)
+{
+  const Key *first = a;
+  const Key *second = b;
+
+  if (first->account != second->account)
+    return first->account < second->account ? -1 : 1;
+  if (first->real_us != second->real_us)
+    return first->real_us < second->real_us ? -1 : 1;
+  return (first > second) - (first < second);
+}
+
+static gboolean forget_old_keys (HwBudget *budget, guint32 account, guint64 bytes);
+
 HwKeys *
 hw_keys_new (HwUsage *usage)
 {
@@ -101,6 +121,7 @@ measure (const HwPrincipal *principal, const char *text)
 static void
 remove_key (HwKeys *self, Key *key)
 {
+  GTree *oldest_keys = self->usage->budget->oldest_keys;
   Owner *owner = key->owner;
 
   if (self->watcher != NULL && key->first_id > 0)
@@ -109,6 +130,8 @@ remove_key (HwKeys *self, Key *key)
   g_hash_table_remove (self->keys, key);
   if (self->unsaved == &key->age_link)
     self->unsaved = key->age_link.next;
+  if (key->link.prev == NULL && g_tree_remove (oldest_keys, key) && key->link.next != NULL)
+    g_tree_insert (oldest_keys, key->link.next->data, NULL);
   g_queue_unlink (&self->by_age, &key->age_link);
   g_queue_unlink (&owner->keys, &key->link);
   if (owner->keys.length == 0)
@@ -150,6 +173,7 @@ add_key (HwKeys *self,
          gint64 real_us)
 {
   Owner *owner = g_hash_table_lookup (self->owners, principal);
+  HwBudget *budget = self->usage->budget;
   Key *key = g_new0 (Key, 1);
 
   if (owner == NULL)
@@ -168,13 +192,18 @@ add_key (HwKeys *self,
   hw_usage_charge (self->usage, account, measure (principal, text));
   g_queue_push_tail_link (&self->by_age, &key->age_link);
   g_queue_push_tail_link (&owner->keys, &key->link);
+  if (budget->oldest_keys == NULL)
+    budget->oldest_keys = g_tree_new (compare_keys);
+  budget->reclaim = forget_old_keys;
+  if (owner->keys.length == 1)
+    g_tree_insert (budget->oldest_keys, key, NULL);
   g_hash_table_add (self->keys, key);
   return key;
 }
 
 /* --- Forgetting ----------------------------------------------------------------------------- */
 
-/* Keys whose publish still waits stay in any case. */
+/* A key whose publish has no answer yet is never removed, because its batch refers to it. */
 static gboolean
 remove_oldest (HwKeys *self, Owner *owner)
 {
@@ -209,6 +238,31 @@ is_expired (const Key *self, guint seconds, HwInstant now)
   return self->first_id > 0 && now.real_us - self->real_us > seconds * (gint64) G_USEC_PER_SEC;
 }
 
+/* Forgets the oldest keys of @account, on any bus, until they have freed @bytes of memory. Returns:
+ * FALSE if it has run out of keys that are old enough.
+ *
+ * Each principal keeps PRINCIPAL_KEYS_MIN keys on each bus, so with thousands of buses, keys alone
+ * can use up a quota. `oldest_keys` of the budget has only the oldest key of each Owner, because an
+ * entry for every key would take a quarter more memory. */
+static gboolean
+forget_old_keys (HwBudget *budget, guint32 account, guint64 bytes)
+{
+  const Key start = { .account = account, .real_us = G_MININT64 };
+
+  for (guint64 freed = 0; freed < bytes;)
+    {
+      GTreeNode *node = g_tree_lower_bound (budget->oldest_keys, &start);
+      Key *key = node != NULL ? g_tree_node_key (node) : NULL;
+
+      if (key == NULL || key->account != account ||
+          !is_expired (key, KEPT_SECONDS_MIN, budget->now))
+        return FALSE;
+      freed += (guint64) measure (key->owner->principal, key->text).memory;
+      remove_key (key->table, key);
+    }
+  return TRUE;
+}
+
 void
 hw_keys_expire (HwKeys *self, guint n, guint seconds, HwInstant now)
 {
@@ -225,7 +279,8 @@ hw_keys_get_next_expiry_us (const HwKeys *self, guint seconds)
   return ((const Key *) self->by_age.head->data)->real_us + seconds * (gint64) G_USEC_PER_SEC;
 }
 
-/* Keys come with every publish of the library, so they leave most of the budget to other state. */
+/* The clients send a key with every publish. So once keys have taken half of the quota, a principal
+ * with many of them exchanges its oldest for the new one, which leaves the rest to other state. */
 static gboolean
 check_budget (HwKeys *self, const HwBatch *batch, GError **error)
 {
@@ -489,8 +544,8 @@ hw_keys_claim (
 
 /* --- For the store -------------------------------------------------------------------------- */
 
-/* Neither keys nor principals have blanks, but the system principal has no name. Format 3 lacks
- * the account. */
+/* The fields are separated by single spaces, which neither keys nor principals contain. The field
+ * of the principal is empty for the system principal. Lines of format 3 lack the account. */
 static void
 save_key (const Key *key, guint64 first_id, HwKeySaver saver, gpointer user_data)
 {
