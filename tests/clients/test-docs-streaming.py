@@ -11,24 +11,24 @@ import chromium
 import harness
 import servers
 from browser import SITE_NAME
-from site_case import BROWSER_MODULE, ROOT, SiteCase, changed, example
+from chat_case import CHAT, ChatCase, commands
+from site_case import ROOT
 from support import long, needs, require
 
-CHAT = ROOT / "docs/examples/chat"
 ENDLESS = 1_000_000
 # The model waits after its tenth token for as long as the file `hold` exists.
 GATES = {
-    "    yield await": "    { while (number > 10 && existsSync('hold')) "
+    "else yield await": "else { while (number > 10 && existsSync('hold')) "
     "await setTimeout(20, 0, { signal }); yield await",
     "`${number} `, { signal });": "`${number} `, { signal }); }",
     "import { Client }": "import { existsSync } from 'node:fs'; import { Client }",
-    "        await asyncio.sleep": "        while number >= 10 and os.path.exists('hold'):\n"
-    "            await asyncio.sleep(0.02)\n        await asyncio.sleep",
+    "await asyncio.sleep": "while number > 10 and os.path.exists('hold'):\n"
+    "                await asyncio.sleep(0.02)\n            await asyncio.sleep",
     "import re": "import os, re",
 }
 # The model fails for the question that the form suggests.
 FAILURES = {
-    "  const count": "  if (question.includes('500')) throw new Error('secret');\n  const count",
+    "  const [, count": "  if (question.includes('500')) throw Error('secret');\n  const [, count",
     "    found =": "    assert '500' not in question, 'secret'\n    found =",
 }
 
@@ -37,41 +37,13 @@ def counted(count):
     return " ".join(str(number + 1) for number in range(count))
 
 
-def commands(part, changes=None):
-    return example("sh", part, changes, "streaming.md")
-
-
-class ChatCase(SiteCase):
-    def setUp(self):
-        self.headwayd = self.daemon(arguments=[f"--set=http-host-names={SITE_NAME}"])
-        self.folder = self.headwayd.folder
-        path = f'{os.path.dirname(os.environ["HEADWAY"])}:/usr/bin:{os.environ["PATH"]}'
-        self.environment = dict(self.headwayd.environment, PATH=path)
-
-    def start_chat(self, changes=None):
-        self.shell(commands("group create"))
-        self.start_site(self.headwayd.port, changes)
-
+class PageCase(ChatCase):
     def start_site(self, port, changes=None):
-        site, app = harness.free_port(), harness.free_port()
-        self.changes = {"8787": port, "8080": site, "8000": app, **GATES, **(changes or {})}
-        self.changes["localhost"] = SITE_NAME
-        self.url = f"http://{SITE_NAME}:{site}/"
-        self.install_package(self.language)
-        os.mkdir(f"{self.folder}/public")
-        for path in CHAT.rglob("*.*"):
-            text = changed(path.read_text(encoding="utf-8"), self.changes)
-            self.write(path.relative_to(CHAT), text)
-        self.worker = self.start(*self.command("worker"))
-        self.serve(app, *self.command("app"))
-        module = {"/usr/local/share/headway/headway-browser.js": BROWSER_MODULE}
-        self.serve(site, "sh", "-ec", commands("nginx", module))
+        super().start_site(port, {**GATES, **(changes or {})})
         self.open(self.url)
 
-    def command(self, name):
-        address, *lines = commands(f"{self.language} app", self.changes).splitlines()
-        (line,) = (line for line in lines if f"{self.language} {name}" in line)
-        return "sh", "-c", f"{address}\n{line.removesuffix('&')}"
+    def bus(self):
+        return self.call("list")[0]["bus"]
 
     def ask(self, count):
         before = self.page.run("document.querySelectorAll('article').length")
@@ -100,9 +72,10 @@ class ChatCase(SiteCase):
         )
 
     def drop_stored_answers(self):
-        self.shell("headway set answers --keep-bytes=1048576 --ring-size=16")
-        self.shell("headway pub answers filler --lines", ("x" * 30_000 + "\n") * 100)
-        harness.wait_for(lambda: not self.shell("headway log answers 'answer.*'"), "the retention")
+        bus = self.bus()
+        self.shell(f"headway pub {bus} filler --lines", ("x" * 1_000_000 + "\n") * 40)
+        log = f"headway log {bus} '{bus.removeprefix('answers.')}.*'"
+        harness.wait_for(lambda: not self.shell(log), "the retention")
 
 
 class Scenarios:
@@ -136,7 +109,7 @@ class Scenarios:
         self.open(self.url)
         self.page.wait_text("output", "^Done Done$")
         self.assertEqual(self.page.text(".text"), f"{counted(20)} {counted(5)}")
-        self.wait_readers("answers", 0)
+        self.wait_readers(self.bus(), 0)
 
     def test_the_stop_button_stops_the_model(self):
         self.start_chat()
@@ -145,13 +118,31 @@ class Scenarios:
         self.page.wait_text("output", "^Stopped$")
         self.ask(5)
         self.assert_shows("Done", 5)
-        log = f"headway log answers '{self.call('list')[0]['topic']}.*'"
+        log = f"headway log {self.bus()} '{self.call('list')[0]['topic']}.*'"
         tokens = self.shell(log)
         self.ask(20)
         self.assert_shows("Done", 20)
         self.assertEqual(self.shell(log), tokens)
         self.page.load(self.url)
         self.page.wait_text("output", "^Stopped Done Done$")
+
+    def test_a_stop_is_shown_while_no_worker_runs(self):
+        self.start_chat()
+        self.worker.kill()
+        self.page.click("form button")
+        self.page.wait_text("output", "^Waiting$")
+        self.page.click("article button")
+        self.page.wait_text("output", "^Stopped$")
+
+    def test_the_answers_of_an_expired_bus_are_unavailable(self):
+        self.start_chat()
+        self.ask(5)
+        self.assert_shows("Done", 5)
+        self.shell(f"headway close {self.bus()}")
+        self.page.load(self.url)
+        self.page.wait_text("output", "^No longer available$")
+        self.ask(5)
+        self.assert_shows("Done", 5)
 
     def test_an_expired_ticket_is_replaced(self):
         self.start_chat({"600": "4"})
@@ -163,18 +154,18 @@ class Scenarios:
     def test_another_user_can_neither_read_nor_stop_an_answer(self):
         self.start_chat()
         self.ask_and_hold(30)
-        foreign = self.call("list")[0]["topic"]
+        foreign, foreign_bus = self.call("list")[0]["topic"], self.bus()
         self.page.command("Network.clearBrowserCookies")
         self.page.load(self.url)
         self.ask(5)
         self.assert_shows("Done", 5)
         (own,) = (answer["topic"] for answer in self.call("list"))
-        for topic in foreign, "answer.*":
+        for topic in foreign, "*":
             self.assertEqual([self.call(name, topic) for name in ("ticket", "stop")], [404, 404])
-        url = f"/bus/answers/events?follow=0&ticket={self.call('ticket', own)}"
-        read = "fetch('%s').then(response => response.text())"
-        self.assertEqual(set(re.findall(r"answer\.[\w-]+", self.page.run(read % url))), {own})
-        self.assertNotIn('"type":"message"', self.page.run(read % f"{url}&topic={foreign}.*"))
+        query = f"events?follow=0&after=0&ticket={self.call('ticket', own)}"
+        read = "fetch('/bus/%s/%s').then(response => response.text())"
+        self.assertIn('"type":"message"', self.page.run(read % (self.bus(), query)))
+        self.assertNotIn('"type":"message"', self.page.run(read % (foreign_bus, query)))
         self.release()
         self.shell("headway wait questions 1")
 
@@ -185,23 +176,25 @@ class Scenarios:
         self.page.wait_text("output", "^Failed$")
         self.ask(5)
         self.assert_shows("Done", 5)
+        self.shell("headway wait outcomes")
         (group,) = json.loads(self.shell("headway group list questions --json"))
         self.assertEqual((group["failed"], group["discarded"]), (0, 1))
-        self.assertNotIn("secret", self.shell("headway log answers --json"))
+        self.assertNotIn("secret", self.shell(f"headway log {self.bus()} --json"))
         harness.wait_for(lambda: "secret" in str(self.worker.errors), "the worker's log")
         self.page.load(self.url)
         self.page.wait_text("output", "^Failed Done$")
 
     def test_a_killed_producer_is_told(self):
         self.start_chat()
-        self.shell(f"headway pub questions answer.other '\"{ENDLESS}\"'")
+        other = json.dumps({"bus": "answers.other", "question": str(ENDLESS)})
+        self.shell(f"headway pub questions other '{other}'")
         self.ask_and_hold(30)
         self.worker.kill()
         killed = time.time()
         self.assert_shows("Failed", 10)
         print(f"# the page was told after {time.time() - killed:.1f} s")
         # The time of the report does not depend on how fast a busy machine runs Chromium.
-        lines = self.shell("headway log answers --json").splitlines()
+        lines = self.shell(f"headway log {self.bus()} --json").splitlines()
         *_, report = (event for event in map(json.loads, lines) if event["type"] == "job_failed")
         self.assertLess(report["_meta"]["serverTimestamp"] / 1000 - killed, 10)
 
@@ -224,9 +217,7 @@ class Scenarios:
             f"cluster={database.address()}\nhttp-host-names={SITE_NAME},127.0.0.1\n"
             f"ticket-key-file={self.folder}/key\n"
         )
-        setup = commands(
-            "group create", {"durable": "cluster", "--queue": "--queue --storage=cluster"}
-        )
+        setup = commands("group create", {"--queue": "--queue --storage=cluster"})
         setup, _, tokens = setup.partition("umask")
         for name, options in re.findall(r"token create (\w+) (.*)", tokens):
             secret, declaration = self.shell(f"headway token generate {name}").split("\n", 1)
@@ -238,6 +229,7 @@ class Scenarios:
         for machine in leader, other:
             self.environment = dict(machine.environment, PATH=self.environment["PATH"])
             self.shell(setup)
+        self.environment["CHAT_ON_CLUSTER"] = "1"
         balancer = harness.free_port()
         self.serve_balancer(balancer, leader.port, other.port)
         # Both tabs have to read at once.
@@ -258,6 +250,16 @@ class Scenarios:
         for self.page in self.page, first:
             self.page.command("Page.bringToFront")
             self.assert_shows("Done", 200)
+
+        # Another user shares the bus, but gets only the topics of their own answer.
+        self.page.command("Network.clearBrowserCookies")
+        self.page.load(self.url)
+        self.ask(5)
+        self.assert_shows("Done", 5)
+        (own,) = (answer["topic"] for answer in self.call("list"))
+        url = f"/bus/answers/events?follow=0&after=0&ticket={self.call('ticket', own)}"
+        text = self.page.run(f"fetch('{url}').then(response => response.text())")
+        self.assertEqual(set(re.findall(r'"topic":"([\w-]+\.\d+)', text)), {own})
 
     def test_only_answers_that_the_bus_has_dropped_are_unavailable(self):
         self.start_chat()
@@ -281,17 +283,17 @@ class Scenarios:
 
 
 @long
-class NodeTest(Scenarios, ChatCase):
+class NodeTest(Scenarios, PageCase):
     language = "node"
 
 
 @long
-class PythonTest(Scenarios, ChatCase):
+class PythonTest(Scenarios, PageCase):
     language = "python3"
 
 
 @long
-class HiddenTabTest(ChatCase):
+class HiddenTabTest(PageCase):
     language = "python3"
     hides_tabs = True
 

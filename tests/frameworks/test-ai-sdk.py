@@ -41,6 +41,9 @@ class ChatTest(FrameworkCase):
     def commands(self, part):
         return example("sh", part, {**self.changes, " &": ""}, "streaming.md").splitlines()
 
+    def bus(self):
+        return self.page.run("fetch('/api/list', {method: 'POST'}).then(r => r.json())")[0]["bus"]
+
     def ask(self, count):
         self.page.wait_text("button", "Ask")
         self.page.run(f"document.forms[0].question.value = 'Q{count}'")
@@ -70,13 +73,13 @@ class ChatTest(FrameworkCase):
         self.assert_shows("Q2 1 2 Ask")
         self.ask_and_hold()
         self.assert_survives_reload("Q2 1 2 Q5 1 2 3 Stop")
-        self.hide_page("answers")
+        self.hide_page(self.bus())
         self.headwayd.end(signal.SIGTERM)
         self.page.command("Page.bringToFront")
         self.headwayd.start()
         self.release()
         self.assert_survives_reload("Q2 1 2 Q5 1 2 3 4 5 Ask")
-        self.wait_readers("answers", 0)
+        self.wait_readers(self.bus(), 0)
 
     def test_the_stop_button_stops_the_model_after_a_reload(self):
         self.ask_and_hold()
@@ -92,7 +95,7 @@ class ChatTest(FrameworkCase):
             self.ask(count)
             self.assert_survives_reload(f".*Q{count}[ 123]* The answer failed Ask")
             self.wait_log(f"secret{count}")
-        log = "headway log answers --json"
+        log = f"headway log {self.bus()} --json"
         harness.wait_for(lambda: self.shell(log).count("job_failed") == 2, "both reports")
         self.assertNotIn("secret", self.shell(log))
         self.ask(2)
@@ -108,9 +111,10 @@ class ChatTest(FrameworkCase):
 
     def test_a_dropped_answer_is_an_error(self):
         self.ask_and_hold()
-        self.shell("headway set answers --keep-bytes=1048576 --ring-size=16")
-        self.shell("headway pub answers filler --lines", ("x" * 30_000 + "\n") * 100)
-        harness.wait_for(lambda: not self.shell("headway log answers 'answer.*'"), "the retention")
+        bus = self.bus()
+        self.shell(f"headway pub {bus} filler --lines", ("x" * 1_000_000 + "\n") * 40)
+        log = f"headway log {bus} '{bus.removeprefix('answers.')}.*'"
+        harness.wait_for(lambda: not self.shell(log), "the retention")
         self.page.load(self.url)
         self.assert_shows("Q5 The answer is no longer available Ask")
 

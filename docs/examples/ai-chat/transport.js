@@ -9,14 +9,14 @@ export async function call(name, body) {
   return response.json();
 }
 
-function follow({ topic, after }, abortSignal) {
+function follow({ bus, topic, after }, abortSignal) {
   const ticket = () => call('ticket', topic);
   const loss = new AbortController();
   const signal = AbortSignal.any([abortSignal, loss.signal]);
   const options = { ticket, after, signal, pauseWhenHidden: true, onLoss: () => loss.abort() };
   async function execute({ writer }) {
     let run;
-    for await (const event of subscribe('/bus/answers/events', options)) {
+    for await (const event of subscribe(`/bus/${bus}/events`, options)) {
       if (event.type === 'job_cancelled') return;
       if (['job_failed', 'job_done'].includes(event.type)) throw new Error('The answer failed');
       if (event.type !== 'message') continue;

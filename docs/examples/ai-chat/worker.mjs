@@ -8,28 +8,28 @@ import { model } from './model.mjs';
 // The visitor can read both the chunks of an answer and the reason of a failed job.
 const FAILED = 'The answer failed';
 const client = new Client();
-const publisher = client.publisher('answers');
 
-async function answer({ topic, data, signal }) {
+async function answer({ id, topic: user, data: { bus, question }, signal }) {
+  // A job can run twice after a crash of headwayd, so each run has a topic of its own.
+  const run = `${user}.${id}.${randomUUID()}`;
   try {
     let failure;
     const result = streamText({
       model,
-      messages: await convertToModelMessages(JSON.parse(data)),
+      messages: await convertToModelMessages(JSON.parse(question)),
       allowSystemInMessages: false,
       abortSignal: signal,
       onError: ({ error }) => (failure = error),
     });
     const chunks = result.toUIMessageStream({ onError: () => FAILED });
-    // A job can run twice after a crash of headwayd, so each run has a topic of its own.
-    await publisher.pipe(`${topic}.${randomUUID()}`, chunks, { signal });
+    // A publisher waits as a whole when it is over a rate limit, so answers do not share one.
+    await client.publisher(bus).pipe(run, chunks, { signal });
     if (failure) throw failure;
   } catch (error) {
     signal.throwIfAborted();
-    console.error(topic, error);
+    console.error(run, error);
     throw new Error(FAILED);
   }
 }
 
-await client.work('questions', 'writers', answer, { concurrency: 50, leaseMs: 5000 });
-await publisher.close();
+await client.work('questions', 'writers', answer, { concurrency: 100, leaseMs: 5000 });

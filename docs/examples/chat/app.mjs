@@ -6,40 +6,80 @@ import { text } from 'node:stream/consumers';
 import { Client } from 'headway-client';
 
 const ORIGIN = 'http://localhost:8080';
+const DAY = 86_400; // seconds
+const UNANSWERED_MAX = 10; // questions of one user
 const client = new Client();
 const answers = new Map(); // by user; a stand-in for your database
+const latestCalls = new Map(); // by user
 
-/** Returns undefined if there is no such route, or if the user has no such answer. */
-async function handle(route, user, body) {
-  if (!answers.has(user)) answers.set(user, []);
-  const own = answers.get(user);
-  if (route === 'POST /api/list') return own;
-  if (route === 'POST /api/ask') {
-    // Failed jobs take room in the queue until they are discarded.
-    await client.cancelJobs('questions', { states: ['failed'] });
-    const topic = `answer.${randomUUID()}`;
-    const answer = { question: body, topic, after: await client.position('answers') };
-    await client.publish('questions', topic, body);
-    own.push(answer);
-    return answer;
-  }
-  if (!own.some((answer) => answer.topic === body)) return undefined;
-  if (route === 'POST /api/ticket') {
-    return client.createTicket('answers', ORIGIN, { topics: [body, `${body}.*`], expires: '600s' });
-  }
-  if (route === 'POST /api/stop') return client.cancelJobs('questions', { topics: [body] });
+/** Returns the name and the options of the bus that has the answers of a user. */
+function busOf(user) {
+  if (process.env.CHAT_ON_CLUSTER) return ['answers', { storage: 'cluster', keepBytes: 1e9 }];
+  // Tickets can take half of maxSubscribers, so a user can have 32 streams open.
+  return [`answers.${user}`, { storage: 'durable', expireSeconds: 30 * DAY, maxSubscribers: 64 }];
 }
 
-createServer(async (request, response) => {
+async function ensureBus(user) {
+  const [bus, options] = busOf(user);
+  await client.createBus(bus, options);
+  return bus;
+}
+
+async function ask(user, question) {
+  const unanswered = await client.listJobs('questions', { topics: [user] });
+  if (unanswered.length >= UNANSWERED_MAX) return [429];
+  const bus = await ensureBus(user);
+  const after = await client.position(bus);
+  const id = await client.publish('questions', user, { bus, question });
+  const answer = { question, id, bus, topic: `${user}.${id}`, after };
+  answers.get(user).push(answer);
+  return [200, answer];
+}
+
+/** Returns the status and the result. */
+async function handle(route, user, body) {
+  if (!answers.has(user)) answers.set(user, []);
+  if (route === 'POST /api/list') return [200, answers.get(user)];
+  if (route === 'POST /api/ask') return ask(user, body);
+  const answer = answers.get(user).find(({ topic }) => topic === body);
+  if (answer && route === 'POST /api/ticket') {
+    const options = { topics: [body, `${body}.*`], expires: '600s' };
+    return [200, await client.createTicket(await ensureBus(user), ORIGIN, options)];
+  }
+  if (answer && route === 'POST /api/stop') {
+    return [200, await client.cancelJobs('questions', { ids: [answer.id] })];
+  }
+  return [404];
+}
+
+/** The client serves its calls in order, so each user gets only one place in that line. */
+function inTurn(user, call) {
+  const turn = (latestCalls.get(user) ?? Promise.resolve()).then(call, call);
+  latestCalls.set(user, turn);
+  return turn.finally(() => latestCalls.get(user) === turn && latestCalls.delete(user));
+}
+
+/** Passes the outcome of a question on to the bus of its user. */
+async function relay({ topic: user, data, event: { type } }) {
+  await client.publish(await ensureBus(user), `${user}.${data.id}`, data, { type });
+  // A failed job takes room in the queue until it is discarded.
+  if (type === 'job_failed') await client.cancelJobs('questions', { ids: [data.id] });
+}
+
+const server = createServer(async (request, response) => {
   // A stand-in for your login: each browser is a user.
-  const user = request.headers.cookie?.match(/\bchat_user=([\w-]+)/)?.[1] ?? randomUUID();
+  const user = request.headers.cookie?.match(/\bchat_user=([\w-]{1,64})/)?.[1] ?? randomUUID();
   response.setHeader('Set-Cookie', `chat_user=${user}; HttpOnly; SameSite=Strict`);
   response.setHeader('Content-Type', 'application/json');
   try {
-    const result = await handle(`${request.method} ${request.url}`, user, await text(request));
-    response.writeHead(result === undefined ? 404 : 200).end(JSON.stringify(result));
+    const [route, body] = [`${request.method} ${request.url}`, await text(request)];
+    const [status, result] = await inTurn(user, () => handle(route, user, body));
+    response.writeHead(status).end(JSON.stringify(result));
   } catch (error) {
     console.error(error);
     response.writeHead(500).end();
   }
-}).listen(8000, '127.0.0.1');
+}).listen({ port: 8000, host: '127.0.0.1', backlog: 4096 });
+
+await client.work('outcomes', 'relay', relay, { concurrency: 20, leaseMs: 5000 });
+server.close();

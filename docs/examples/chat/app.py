@@ -1,51 +1,92 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """The back end of the chat in docs/streaming.md. Pages read the answers from headwayd."""
 import json
+import os
 import re
+import threading
 import uuid
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from typing import Any
 
 import headway
 
 ORIGIN = "http://localhost:8080"
+DAY = 86_400  # seconds
+UNANSWERED_MAX = 10  # questions of one user
 client = headway.Client()
-answers: dict[str, list[dict[str, str]]] = {}  # by user; a stand-in for your database
+answers: dict[str, list[dict[str, Any]]] = {}  # by user; a stand-in for your database
+locks: dict[str, threading.Lock] = {}  # by user
 
 
-def handle(path: str, user: str, body: str) -> object:
-    """Returns None if there is no such route, or if the user has no such answer."""
+def bus_of(user: str) -> tuple[str, dict[str, Any]]:
+    """Returns the name and the options of the bus that has the answers of a user."""
+    if os.environ.get("CHAT_ON_CLUSTER"):
+        return "answers", dict(storage="cluster", keep_bytes=10**9)
+    # Tickets can take half of max_subscribers, so a user can have 32 streams open.
+    return f"answers.{user}", dict(storage="durable", expire_seconds=30 * DAY, max_subscribers=64)
+
+
+def ensure_bus(user: str) -> str:
+    bus, options = bus_of(user)
+    client.create_bus(bus, **options)
+    return bus
+
+
+def ask(user: str, question: str) -> tuple[int, object]:
+    if len(client.list_jobs("questions", topics=[user])) >= UNANSWERED_MAX:
+        return 429, None
+    bus = ensure_bus(user)
+    after = client.position(bus)
+    job = client.publish("questions", user, {"bus": bus, "question": question})
+    answer = {"question": question, "id": job, "bus": bus, "topic": f"{user}.{job}", "after": after}
+    answers[user].append(answer)
+    return 200, answer
+
+
+def handle(path: str, user: str, body: str) -> tuple[int, object]:
+    """Returns the status and the result."""
     own = answers.setdefault(user, [])
     if path == "/api/list":
-        return own
+        return 200, own
     if path == "/api/ask":
-        # Failed jobs take room in the queue until they are discarded.
-        client.cancel_jobs("questions", states=["failed"])
-        topic = f"answer.{uuid.uuid4()}"
-        answer = {"question": body, "topic": topic, "after": client.position("answers")}
-        client.publish("questions", topic, body)
-        own.append(answer)
-        return answer
-    if not any(answer["topic"] == body for answer in own):
-        return None
-    if path == "/api/ticket":
-        return client.create_ticket("answers", ORIGIN, topics=[body, f"{body}.*"], expires=600)
-    if path == "/api/stop":
-        return client.cancel_jobs("questions", topics=[body])
-    return None
+        return ask(user, body)
+    answer = next((answer for answer in own if answer["topic"] == body), None)
+    if answer and path == "/api/ticket":
+        topics = [body, f"{body}.*"]
+        return 200, client.create_ticket(ensure_bus(user), ORIGIN, topics=topics, expires=600)
+    if answer and path == "/api/stop":
+        return 200, client.cancel_jobs("questions", [answer["id"]])
+    return 404, None
+
+
+def relay(report: headway.Job) -> None:
+    """Passes the outcome of a question on to the bus of its user."""
+    user, job, kind = report.topic, report.data["id"], report.event.type
+    client.publish(ensure_bus(user), f"{user}.{job}", report.data, type=kind)
+    # A failed job takes room in the queue until it is discarded.
+    if kind == "job_failed":
+        client.cancel_jobs("questions", [job])
 
 
 class Handler(BaseHTTPRequestHandler):
     def do_POST(self) -> None:
         # A stand-in for your login: each browser is a user.
-        cookie = re.search(r"\bchat_user=([\w-]+)", self.headers.get("Cookie", ""))
+        cookie = re.search(r"\bchat_user=([\w-]{1,64})", self.headers.get("Cookie", ""), re.ASCII)
         user = cookie[1] if cookie else str(uuid.uuid4())
         body = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()
-        result = handle(self.path, user, body)
-        self.send_response(404 if result is None else 200)
+        # The client serves its calls in order, so each user gets only one place in that line.
+        with locks.setdefault(user, threading.Lock()):
+            status, result = handle(self.path, user, body)
+        self.send_response(status)
         self.send_header("Set-Cookie", f"chat_user={user}; HttpOnly; SameSite=Strict")
         self.send_header("Content-Type", "application/json")
         self.end_headers()
         self.wfile.write(json.dumps(result).encode())
 
 
-ThreadingHTTPServer(("127.0.0.1", 8000), Handler).serve_forever()
+class Server(ThreadingHTTPServer):
+    request_queue_size = 4096
+
+
+threading.Thread(target=Server(("127.0.0.1", 8000), Handler).serve_forever, daemon=True).start()
+client.work("outcomes", "relay", relay, concurrency=20, lease=5)

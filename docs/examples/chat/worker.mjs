@@ -4,29 +4,34 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
 import { Client } from 'headway-client';
 
-/** A stand-in for the model, which counts up to the number in the question. */
+/**
+ * A stand-in for the model, which counts up to the number in the question. For "9000 lines" or
+ * "50 files", it yields the output of a tool instead, as fast as it can.
+ */
 async function* model(question, signal) {
-  const count = Number(question.match(/\d+/)?.[0] ?? 500);
-  for (let number = 1; number <= count; number++)
-    yield await setTimeout(20, `${number} `, { signal });
+  const [, count = 500, unit] = question.match(/(\d+) ?(\w*)/) ?? [];
+  for (let number = 1; number <= count; number++) {
+    if (unit === 'lines') yield { line: number };
+    else if (unit === 'files') yield { file: 'x'.repeat(100_000) };
+    else yield await setTimeout(20, `${number} `, { signal });
+  }
 }
 
 const client = new Client();
-const publisher = client.publisher('answers');
 
-async function answer({ topic, data, signal }) {
+async function answer({ id, topic: user, data: { bus, question }, signal }) {
   // A job can run twice after a crash of headwayd, so each run has a topic of its own.
-  const run = `${topic}.${randomUUID()}`;
+  const run = `${user}.${id}.${randomUUID()}`;
   try {
-    await publisher.pipe(run, model(data, signal), { joinMs: 50, signal });
+    // A publisher waits as a whole when it is over a rate limit, so answers do not share one.
+    await client.publisher(bus).pipe(run, model(question, signal), { joinMs: 50, signal });
   } catch (error) {
     signal.throwIfAborted();
     // The visitor can read the reason of a failed job, so only the log gets the error.
-    console.error(topic, error);
+    console.error(run, error);
     throw new Error('the answer failed');
   }
   return run;
 }
 
-await client.work('questions', 'writers', answer, { concurrency: 50, leaseMs: 5000 });
-await publisher.close();
+await client.work('questions', 'writers', answer, { concurrency: 100, leaseMs: 5000 });

@@ -9,29 +9,40 @@ from collections.abc import AsyncIterator
 import headway
 
 
-async def model(question: str) -> AsyncIterator[str]:
-    """A stand-in for the model, which counts up to the number in the question."""
-    found = re.search(r"\d+", question)
-    for number in range(int(found[0]) if found else 500):
-        await asyncio.sleep(0.02)
-        yield f"{number + 1} "
+async def model(question: str) -> AsyncIterator[object]:
+    """A stand-in for the model, which counts up to the number in the question. For "9000 lines" or
+    "50 files", it yields the output of a tool instead, as fast as it can.
+    """
+    found = re.search(r"(\d+) ?(\w*)", question)
+    count, unit = (int(found[1]), found[2]) if found else (500, "")
+    for number in range(1, count + 1):
+        if unit == "lines":
+            yield {"line": number}
+        elif unit == "files":
+            yield {"file": "x" * 100_000}
+        else:
+            await asyncio.sleep(0.02)
+            yield f"{number} "
 
 
 async def main() -> None:
-    async with headway.AsyncClient() as client, client.publisher("answers") as publisher:
+    async with headway.AsyncClient() as client:
 
         async def answer(job: headway.Job) -> str:
             # A job can run twice after a crash of headwayd, so each run has a topic of its own.
-            run = f"{job.topic}.{uuid.uuid4()}"
+            run = f"{job.topic}.{job.id}.{uuid.uuid4()}"
             try:
-                await publisher.pipe(run, model(job.data), join=0.05)
+                # A publisher waits as a whole when it is over a rate limit, so answers do not
+                # share one.
+                async with client.publisher(job.data["bus"]) as publisher:
+                    await publisher.pipe(run, model(job.data["question"]), join=0.05)
             except Exception:
                 # The visitor can read the reason of a failed job, so only the log gets the error.
-                logging.exception(job.topic)
+                logging.exception(run)
                 raise RuntimeError("the answer failed") from None
             return run
 
-        await client.work("questions", "writers", answer, concurrency=50, lease=5)
+        await client.work("questions", "writers", answer, concurrency=100, lease=5)
 
 
 asyncio.run(main())

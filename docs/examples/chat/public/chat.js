@@ -11,14 +11,14 @@ async function call(name, body) {
 }
 
 /** Calls `draw` with the text so far, and returns how the answer has ended. */
-async function follow({ topic, after }, draw) {
+async function follow({ bus, topic, after }, draw) {
   const ticket = () => call('ticket', topic);
   const runs = new Map();
   const loss = new AbortController();
   const onLoss = () => loss.abort();
   const options = { ticket, after, onLoss, signal: loss.signal, pauseWhenHidden: true };
-  for await (const event of subscribe('/bus/answers/events', options)) {
-    if (event.type === 'message') {
+  for await (const event of subscribe(`/bus/${bus}/events`, options)) {
+    if (event.type === 'message' && typeof event.data === 'string') {
       runs.set(event.topic, (runs.get(event.topic) ?? '') + event.data);
       draw([...runs.values()].at(-1));
     }

@@ -1,0 +1,193 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""One user floods the chat of docs/streaming.md, which runs with its own files and default settings.
+
+Each flood lasts until the other users have their answers, so these arrive while it goes on.
+"""
+import asyncio
+import collections
+import contextlib
+import json
+import resource
+
+import harness
+from browser import SITE_NAME
+from chat_case import ChatCase
+from support import IS_LONG, long, require
+
+# all users, those that ask during each flood, and the flooder's streams and questions
+USERS, ACTIVE, STREAMS, QUESTIONS = (500, 50, 7500, 3000) if IS_LONG else (20, 5, 200, 200)
+WORDS = 50 if IS_LONG else 10
+ENDLESS = 10**9
+FLOODER = "flooder"
+
+
+async def for_each(items, at_once, function):
+    async def run():
+        for item in items:
+            await function(item)
+
+    items = iter(items)
+    await asyncio.gather(*(run() for _ in range(at_once)))
+
+
+class Site:
+    """The requests of the page, without a browser."""
+
+    def __init__(self, port):
+        self.port = port
+
+    async def send(self, line, user, body=""):
+        reader, writer = await asyncio.open_connection("127.0.0.1", self.port, limit=1 << 20)
+        host = f"{SITE_NAME}:{self.port}"
+        writer.write(
+            f"{line} HTTP/1.0\r\nHost: {host}\r\nOrigin: http://{host}\r\n"
+            f"Cookie: chat_user={user}\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode()
+        )
+        return reader, writer, int((await reader.readuntil(b"\r\n\r\n"))[9:12])
+
+    async def call(self, user, name, body=""):
+        """Returns None if the call is refused."""
+        reader, writer, status = await self.send(f"POST /api/{name}", user, body)
+        with contextlib.closing(writer):
+            return json.loads(await reader.read()) if status == 200 else None
+
+    def open(self, user, answer, ticket):
+        query = f"ticket={ticket}&after={answer['after']}"
+        return self.send(f"GET /bus/{answer['bus']}/events?{query}", user)
+
+    async def read(self, user, answer):
+        """Returns the words of an answer, or says what is wrong with it."""
+        ticket = await self.call(user, "ticket", answer["topic"])
+        reader, writer, status = await self.open(user, answer, ticket)
+        words = []
+        with contextlib.closing(writer):
+            async for line in reader:
+                event = json.loads(line[5:]) if line.startswith(b"data:") else {"type": None}
+                if event["type"] == "message":
+                    words += event["data"].split()
+                elif event["type"] == "job_done":
+                    return words
+                elif event["type"] in ("gap", "closed") or b'"truncated":true' in line:
+                    return "lost" if event["type"] != "closed" else "turned away"
+        return f"cut off with the status {status}"
+
+
+class Flood:
+    @classmethod
+    def setUpClass(cls):
+        """This test starts no browser."""
+        resource.setrlimit(
+            resource.RLIMIT_NOFILE, [resource.getrlimit(resource.RLIMIT_NOFILE)[1]] * 2
+        )
+
+    async def judge(self, when, user, answer):
+        try:
+            found = await asyncio.wait_for(self.site.read(user, answer), 2 * harness.PATIENCE)
+        except asyncio.TimeoutError:
+            found = "late"
+        if found != [str(number + 1) for number in range(int(answer["question"]))]:
+            self.faults[when, found if isinstance(found, str) else "incomplete"] += 1
+
+    async def converse(self, when, users, count):
+        async def ask(user):
+            if answer := await self.site.call(user, "ask", str(count)):
+                await self.judge(when, user, answer)
+            else:
+                self.faults[when, "refused"] += 1
+
+        await for_each(users, ACTIVE, ask)
+
+    async def reload(self, user):
+        answers = await self.site.call(user, "list")
+        self.assertTrue(answers)
+        for answer in answers:
+            await self.judge("after a reload", user, answer)
+
+    @contextlib.asynccontextmanager
+    async def asking(self, question, count):
+        """Afterwards, it stops the answers, which must not have ended by themselves."""
+
+        async def ask(_):
+            accepted.append(await self.site.call(FLOODER, "ask", question))
+
+        accepted = []
+        await for_each(range(count), min(count, 500), ask)
+        accepted = [answer for answer in accepted if answer]
+        self.assertEqual(len(accepted), min(count, 10))
+        yield accepted[0]
+        for answer in accepted:
+            self.assertEqual(await self.site.call(FLOODER, "stop", answer["topic"]), 1)
+        await asyncio.to_thread(self.shell, "headway wait questions || true")
+
+    @contextlib.asynccontextmanager
+    async def publishing(self, unit, member, least):
+        """Waits until `member` of the description of the flooder's bus has reached `least`."""
+
+        def is_reached():
+            return json.loads(self.shell(f"headway info {answer['bus']} --json"))[member] >= least
+
+        async with self.asking(f"{ENDLESS} {unit}", 3) as answer:
+            await asyncio.to_thread(harness.wait_for, is_reached, f"a flood of {unit}", 120)
+            yield
+
+    @contextlib.asynccontextmanager
+    async def holding_streams(self):
+        async def hold(_):
+            # Without the cookie, the limit of nginx does not apply.
+            reader, writer, _ = await self.site.open("", answer, ticket)
+            streams.callback(writer.close)
+
+        answer = await self.site.call(FLOODER, "ask", "1")
+        ticket = await self.site.call(FLOODER, "ticket", answer["topic"])
+        with contextlib.ExitStack() as streams:
+            await for_each(range(STREAMS), 100, hold)
+            yield
+
+    async def run_floods(self, names):
+        users = [f"user{number}" for number in range(USERS)]
+        floods = {
+            "small events": lambda: self.publishing("lines", "lastEventId", 20_000),
+            # This goes on until the bus has dropped all events of the first flood.
+            "large events": lambda: self.publishing("files", "firstEventId", self.last_id + 1),
+            "questions": lambda: self.asking(str(ENDLESS), QUESTIONS),
+            "streams": self.holding_streams,
+        }
+        await self.converse("before the floods", users, 3)
+        self.assertFalse(self.faults)
+        for turn, name in enumerate(names):
+            if own := await self.site.call(FLOODER, "list"):
+                info = json.loads(self.shell(f"headway info {own[0]['bus']} --json"))
+                self.last_id = info["lastEventId"]
+            async with floods[name]():
+                await self.converse(name, users[turn * ACTIVE :][:ACTIVE], WORDS)
+        await for_each(users, 10, self.reload)
+
+    def flood(self, names, changes=None):
+        self.start_chat(changes)
+        self.site, self.faults = Site(self.port), collections.Counter()
+        asyncio.run(self.run_floods(names))
+        return dict(self.faults)
+
+    @long(also_small=True)
+    def test_all_others_get_their_answers_live_and_after_a_reload(self):
+        self.assertEqual(self.flood(["small events", "large events", "questions", "streams"]), {})
+
+    @long
+    def test_one_bus_for_all_loses_their_answers(self):
+        one_bus = {"answers.${user}": "answers.all", "answers.{user}": "answers.all"}
+        one_bus |= {", maxSubscribers: 64": "", ", max_subscribers=64": ""}
+        faults = self.flood(["small events", "large events"], one_bus)
+        self.assertGreaterEqual(faults.get(("after a reload", "lost"), 0), USERS, faults)
+
+
+class NodeTest(Flood, ChatCase):
+    language = "node"
+
+
+class PythonTest(Flood, ChatCase):
+    language = "python3"
+
+
+if __name__ == "__main__":
+    require("nginx", "npm packages", "module:httpx")
+    harness.main()
