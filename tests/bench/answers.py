@@ -2,6 +2,7 @@
 """Many answers that are streamed at once, each to its own SSE reader, for rows.py.
 
 All processes share both cores. The processor time is that of the producer and the servers.
+With `hasOwnBuses` in the load, each answer has a publisher, and a bus with the name of its topic.
 """
 import contextlib
 import functools
@@ -84,15 +85,19 @@ def measure(scale, server, command, stream_port, **load):
 
 def on_headway(scale, command, **load):
     with Durable() as server:
+        for index in range(ANSWERS if load["hasOwnBuses"] else 0):
+            server.ask("PUT", f"/bus/answer.{index}", server.options)
         return measure(scale, server, command, server.port, token=server.token, **load)
 
 
-def from_node(scale, join_ms=0):
-    return on_headway(scale, node("headway"), package=build_package(), joinMs=join_ms)
+def from_node(scale, join_ms=0, has_own_buses=False):
+    load = {"joinMs": join_ms, "hasOwnBuses": has_own_buses}
+    return on_headway(scale, node("headway"), package=build_package(), **load)
 
 
-def from_python(scale):
-    return on_headway(scale, [sys.executable, "-B", f"{HERE}/python-answers.py"], joinMs=JOIN_MS)
+def from_python(scale, has_own_buses=False):
+    command = [sys.executable, "-B", f"{HERE}/python-answers.py"]
+    return on_headway(scale, command, joinMs=JOIN_MS, hasOwnBuses=has_own_buses)
 
 
 def on_redis(kind, scale):
@@ -107,5 +112,7 @@ RUNS = {
     "node": from_node,
     "node-joined": functools.partial(from_node, join_ms=JOIN_MS),
     "python-joined": from_python,
+    "node-buses": functools.partial(from_node, join_ms=JOIN_MS, has_own_buses=True),
+    "python-buses": functools.partial(from_python, has_own_buses=True),
     **{kind: functools.partial(on_redis, kind) for kind in REDIS_KINDS},
 }

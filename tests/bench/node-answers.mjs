@@ -40,8 +40,12 @@ async function connectRedis(options) {
 
 async function headway() {
   const { Client } = await import(`${load.package}/dist/index.js`);
-  const publisher = new Client({ address, token: load.token }).publisher('bench');
-  await produce((topic, tokens) => publisher.pipe(topic, tokens, { joinMs: load.joinMs }));
+  const client = new Client({ address, token: load.token });
+  const shared = client.publisher('bench');
+  await produce((topic, tokens) => {
+    const publisher = load.hasOwnBuses ? client.publisher(topic) : shared;
+    return publisher.pipe(topic, tokens, { joinMs: load.joinMs });
+  });
 }
 
 async function redis() {
@@ -86,7 +90,10 @@ function readAnswer(response, onToken) {
 
 async function read() {
   const headers = { Authorization: `Bearer ${load.token}` };
-  const open = (topic) => http.get(`${address}/bus/bench/events?topic=${topic}`, { headers });
+  const open = (topic) => {
+    const bus = load.hasOwnBuses ? topic : 'bench';
+    return http.get(`${address}/bus/${bus}/events?topic=${topic}`, { headers });
+  };
   const responses = await Promise.all(topics.map((topic) => once(open(topic), 'response')));
   const startUs = await awaitStart();
   const delays = [];

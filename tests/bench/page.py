@@ -177,7 +177,12 @@ SUMMARY = [
     ),
     *(
         Figure(f"200 answers from {how}, {what}", "answers", number, "µs", name, [REDIS_KINDS])
-        for name, how in (("node", "Node.js"), ("node-joined", "Node.js with joining"))
+        for name, how in (
+            ("node", "Node.js"),
+            ("node-joined", "Node.js with joining"),
+            ("node-buses", "Node.js with joining and a bus each"),
+            ("python-buses", "Python with joining and a bus each"),
+        )
         for number, what in (("token_cpu_us", "CPU time per token"), ("p50_us", "median delay"))
     ),
     Figure(

@@ -18,15 +18,16 @@ async def generate(start_us, index):
 
 
 async def produce():
+    def pipe(index):
+        topic = f"answer.{index}"
+        publisher = client.publisher(topic) if LOAD["hasOwnBuses"] else shared
+        return publisher.pipe(topic, generate(start_us, index), join=LOAD["joinMs"] / 1000)
+
     client = headway.AsyncClient(f'http://127.0.0.1:{LOAD["port"]}', token=LOAD["token"])
-    async with client, client.publisher("bench") as publisher:
+    async with client, client.publisher("bench") as shared:
         await client.position("bench")
         start_us = int(input("ready\n"))
-        pipes = [
-            publisher.pipe(f"answer.{index}", generate(start_us, index), join=LOAD["joinMs"] / 1000)
-            for index in range(LOAD["answers"])
-        ]
-        await asyncio.gather(*pipes)
+        await asyncio.gather(*map(pipe, range(LOAD["answers"])))
 
 
 asyncio.run(produce())

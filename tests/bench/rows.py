@@ -540,6 +540,9 @@ def answer_rows():
                     ratio('token_cpu_us', 'node', REDIS_KINDS), '<= 0.5'),
                Goal('Answers from Node.js, median delay vs. Redis or Valkey with a relay',
                     ratio('p50_us', 'node', REDIS_KINDS), '<= 1'),
+               *(Goal(f'Answers from {language} with a bus each, CPU time per token vs. Redis or Valkey with a relay',
+                      ratio('token_cpu_us', name, REDIS_KINDS), '<= 1')
+                 for language, name in (('Node.js', 'node-buses'), ('Python', 'python-buses'))),
                # Tokens are in transit at both ends of the timed span.
                Goal('Answers from Python with joining, share of the pace',
                     lambda of: of('python-joined', 'tokens_per_s') / pace, '>= 0.98')])
