@@ -267,9 +267,9 @@ hw_http_header_clear (HwHttpHeader *self)
   g_clear_pointer (&self->key, g_free);
 }
 
-/* Nobody changes `fields`, so they are shared. @key: (nullable): replaces that of @self. */
+/* Nobody changes `fields`, so they are shared. The copy has no `key`. */
 static HwHttpHeader
-copy_header (const HwHttpHeader *self, const char *block, gsize length, const char *key)
+copy_header (const HwHttpHeader *self, const char *block, gsize length)
 {
   HwHttpHeader copy = *self;
 
@@ -279,7 +279,7 @@ copy_header (const HwHttpHeader *self, const char *block, gsize length, const ch
   copy.path = g_strdup (self->path);
   copy.query = g_strdup (self->query);
   copy.block = self->block != NULL ? g_strndup (block, length) : NULL;
-  copy.key = g_strdup (key);
+  copy.key = NULL;
   return copy;
 }
 
@@ -319,7 +319,8 @@ hw_http_header_parse_cached (HwHttpHeader *self,
   if (*cache != NULL && strcmp ((*cache)->pattern, pattern) == 0 &&
       (digits == NULL || parse_length (digits, &(*cache)->header.body_length)))
     {
-      *self = copy_header (&(*cache)->header, block, length, key);
+      *self = copy_header (&(*cache)->header, block, length);
+      self->key = g_steal_pointer (&key);
       return 0;
     }
   g_clear_pointer (cache, hw_http_header_cache_free);
@@ -330,7 +331,7 @@ hw_http_header_parse_cached (HwHttpHeader *self,
       g_strcmp0 (self->key, key) != 0)
     return status;
   *cache = g_malloc (sizeof **cache + strlen (pattern) + 1);
-  (*cache)->header = copy_header (self, block, length, NULL);
+  (*cache)->header = copy_header (self, block, length);
   memcpy ((*cache)->pattern, pattern, strlen (pattern) + 1);
   return 0;
 }

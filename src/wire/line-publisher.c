@@ -294,6 +294,13 @@ end_pending (Flight *flight)
 
 /* --- Publishing ----------------------------------------------------------------------------- */
 
+/* Whether a flight that started now would be pipelined. */
+static gboolean
+would_pipeline (HwLinePublisher *self)
+{
+  return self->refusal == HW_REFUSAL_ENDS && self->flights.length > 0;
+}
+
 static gboolean
 is_pipelining (HwLinePublisher *self)
 {
@@ -563,8 +570,7 @@ is_durable (HwLinePublisher *self)
 static guint
 get_flight_lines (HwLinePublisher *self)
 {
-  if (self->refusal == HW_REFUSAL_CALLS ||
-      (self->refusal == HW_REFUSAL_ENDS && self->flights.length > 0))
+  if (self->refusal == HW_REFUSAL_CALLS || would_pipeline (self))
     return 1;
   return self->refusal == HW_REFUSAL_ENDS && is_durable (self) ? DURABLE_FLIGHT
                                                                : HW_DISPATCH_EVENTS;
@@ -623,18 +629,18 @@ add_line (HwLinePublisher *self,
   g_auto (HwPublishBody) body;
   HwEvent *event = hw_event_maker_make_from_text (&self->maker, text, length, now, &body, &error);
   gboolean is_alone = event != NULL && hw_batch_options_are_set (&body.options);
-  gboolean must_wait;
+  gboolean is_serial;
 
   if (event == NULL)
     return refuse_line (self, flight, error);
-  /* The store cannot skip a scheduled line or a restore, so these wait for the lines under way. */
-  must_wait = self->refusal == HW_REFUSAL_ENDS && self->flights.length > 0 &&
-              (hw_batch_options_have_time (&body.options) || body.options.restores);
-  if (must_wait || body.options.key != NULL)
-    self->pipelined_until = must_wait ? 0 : self->input.line + PIPELINED_AFTER_KEY;
+  /* A scheduled line or a restore is never in a pipeline. The store could not skip it after a
+   * refusal, and a restore would yield to a later value of the same upload. */
+  is_serial = hw_batch_options_have_time (&body.options) || body.options.restores;
+  if (is_serial || body.options.key != NULL)
+    self->pipelined_until = is_serial ? 0 : self->input.line + PIPELINED_AFTER_KEY;
   /* A key or a time applies to a whole batch, so its line travels alone. A batch also ends before
    * it exceeds one second of the rates, because the limiter would never let it pass. */
-  if (must_wait ||
+  if ((is_serial && would_pipeline (self)) ||
       (*batch != NULL &&
        (is_alone || exceeds_queue_share (self, (*batch)->weight + hw_event_get_weight (event)) ||
         !hw_engine_fits_rates (self->engine, (*batch)->cost + hw_event_get_cost (event),
@@ -761,9 +767,8 @@ has_window (HwLinePublisher *self)
 
   if (self->refusal >= HW_REFUSAL_ENDS && !shares_fate (self))
     return FALSE;
-  if (self->refusal == HW_REFUSAL_ENDS && self->flights.length > 0 &&
-      (self->input.line >= self->pipelined_until || self->n_lines >= DURABLE_FLIGHT ||
-       self->cost >= FLIGHT_BYTES))
+  if (would_pipeline (self) && (self->input.line >= self->pipelined_until ||
+                                self->n_lines >= DURABLE_FLIGHT || self->cost >= FLIGHT_BYTES))
     return FALSE;
   return self->cost < WINDOW_BYTES && self->n_lines + HW_DISPATCH_EVENTS <= window &&
          (self->klass->has_room == NULL || self->klass->has_room (self->user_data));

@@ -109,6 +109,19 @@ class KeyedLines(Case):
         self.assertEqual((answer.get("count"), answer.get("scheduled")), (12, 2), answer)
         self.assertEqual(self.stored(), [*range(5), *range(7, 12)])
 
+    def test_a_restore_does_not_yield_to_a_later_line(self):
+        self.set_disk("slow")
+        busy = self.send(keyed(1))
+        wait_until((self.disk / "waiting").exists, "the sync")
+        restore = keyed(1, 1, retain=True, transient=True, restore=True)
+        upload = self.send(restore + keyed(1, 2, retain=True))
+        # By this answer, headwayd has read the upload.
+        self.call("GET", "")
+        self.set_disk("well")
+        self.assertEqual(
+            [json.load(each.getresponse())["lastId"] for each in (busy, upload)], [1, 3]
+        )
+
     def test_no_line_is_stored_or_scheduled_after_one_that_the_disk_has_refused(self):
         def chunk(lines):
             body = "".join(json.dumps(line) + "\n" for line in lines).encode()

@@ -258,6 +258,45 @@ assert len(os.listdir("/proc/self/fd")) == descriptors
         )
 
 
+class Surroundings(rig.Case):
+    def run_program(self, text):
+        self.start_daemon(*rig.tls_arguments(self.folder))
+        program = self.launch(
+            [sys.executable, "-c", text],
+            HEADWAY_ADDRESS=self.daemon.addresses["https"],
+            HEADWAY_TOKEN=self.daemon.token("t", "publish,subscribe *"),
+            SSL_CERT_FILE=f"{self.folder}/cert.pem",
+        )
+        self.assertEqual((program.wait_exit(), program.err), (0, []))
+
+    @needs("module:gevent")
+    def test_asyncio_has_tls_under_gevent(self):
+        self.run_program(
+            """
+import gevent.monkey; gevent.monkey.patch_all()
+import asyncio, headway
+events = [("t", "x" * 900_000)] * 6
+assert len(asyncio.run(headway.AsyncClient().publish_many("b", events))) == 6
+"""
+        )
+
+    def test_a_loop_can_be_closed_while_a_call_waits(self):
+        self.run_program(
+            """
+import asyncio, gc, headway, logging, socket
+logging.disable()
+silent = socket.create_server(("127.0.0.1", 0))
+client = headway.AsyncClient(f"http://127.0.0.1:{silent.getsockname()[1]}")
+loop = asyncio.new_event_loop()
+loop.create_task(client.publish("b", "t"))
+for _ in range(50):
+    loop.run_until_complete(asyncio.sleep(0))
+loop.close()
+gc.collect()
+"""
+        )
+
+
 class Requests(rig.Case):
     def test_no_text_becomes_a_line_of_a_request(self):
         endpoint = headway._endpoint.Endpoint("http://127.0.0.1:1", "", None)

@@ -23,7 +23,7 @@ _CHUNKED, _UNTIL_CLOSED = -1, -2
 @functools.lru_cache(64)
 def _parse_head(head: bytes) -> tuple[int, Mapping[str, str], int, bool]:
     """Returns the status, the headers, the length of the body, and whether the connection stays
-    open. The cache pays, because most heads differ only in the date and the length.
+    open. Most calls hit the cache, because a head changes only with its date and its length.
     """
     first, *lines = head.decode("latin-1").split("\n")
     headers = {name.lower(): value.strip() for name, _, value in (x.partition(":") for x in lines)}

@@ -33,7 +33,8 @@ async def _wait(opened: socket.socket, to_write: bool, request: Request) -> None
 
     def finish(is_ready: bool) -> None:
         if not waiter.done():
-            remove(descriptor)  # or the loop would report it again before the task runs
+            # The loop would otherwise find the socket ready once more before the task runs.
+            remove(descriptor)
             waiter.set_result(is_ready)
 
     (loop.add_writer if to_write else loop.add_reader)(descriptor, finish, True)
@@ -43,15 +44,17 @@ async def _wait(opened: socket.socket, to_write: bool, request: Request) -> None
             raise TimeoutError("timed out")
     finally:
         timer.cancel()
-        if waiter.cancel() or waiter.cancelled():
+        if not waiter.done() or waiter.cancelled():
             remove(descriptor)
 
 
-async def _complete(opened: socket.socket, request: Request, step: Callable[..., T], arg: Any) -> T:
+async def _complete(
+    opened: socket.socket, request: Request, step: Callable[..., T], *args: Any
+) -> T:
     """Calls `step`, a method of `opened`, until it no longer has to wait."""
     while True:
         try:
-            return step(arg)
+            return step(*args)
         except BlockingIOError:
             to_write = step == opened.send
         except (ssl.SSLWantReadError, ssl.SSLWantWriteError) as cause:
@@ -77,7 +80,7 @@ async def _connect_to(family: int, address: Any) -> socket.socket:
 
 async def _connect_tcp(host: str, port: int) -> socket.socket:
     """Starts an attempt with the next address whenever the others fail or are slow."""
-    try:  # this needs no thread
+    try:  # a numeric address needs no lookup, for which the loop would use a thread
         found = socket.getaddrinfo(host, port, 0, socket.SOCK_STREAM, 0, socket.AI_NUMERICHOST)
     except socket.gaierror:
         found = await asyncio.get_running_loop().getaddrinfo(host, port, type=socket.SOCK_STREAM)
@@ -109,7 +112,7 @@ async def _connect(endpoint: Endpoint, request: Request) -> socket.socket:
         opened, server_hostname=endpoint.host, do_handshake_on_connect=False
     )
     with contextlib.ExitStack() as stack:
-        await _complete(stack.enter_context(secured), request, secured.do_handshake, False)
+        await _complete(stack.enter_context(secured), request, secured.do_handshake)
         stack.pop_all()
     return secured
 
@@ -148,8 +151,8 @@ class AsyncDirectConnection:
                 opened = self.socket = await self._reconnect(request)
             was_sent = True
             try:
-                while rest:
-                    rest = rest[await _complete(opened, request, opened.send, rest) :]
+                while rest := rest[await _complete(opened, request, opened.send, rest) :]:
+                    await _wait(opened, True, request)
             except REFUSED_WRITE:
                 pass
             while parsed is None:

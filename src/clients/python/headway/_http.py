@@ -36,7 +36,9 @@ Stream = tuple[Mapping[str, str], Iterator[bytes]]
 
 
 class Connection(abc.ABC):
-    """It connects when it is used, and again after it was lost. Every failure is an Error."""
+    """A connection to headwayd, which opens its socket at the first request and again after losing
+    it. Every failure is raised as an Error.
+    """
 
     def __init__(self, endpoint: Endpoint) -> None:
         self.endpoint = endpoint
@@ -124,7 +126,9 @@ class _Exchange:
 
 
 def to_head(endpoint: Endpoint, request: Request) -> bytes:
-    """http.client takes several times as long for this, which limits the rate of a worker."""
+    """Formats the head of a request. http.client would take several times as long, which would
+    limit the rate of a worker.
+    """
     lines = [f"{request.method} {endpoint.prefix + request.target} HTTP/1.1"]
     lines += map(": ".join, (*endpoint.headers.items(), *request.headers.items()))
     if request.body or request.method != "GET":
@@ -160,7 +164,9 @@ class DirectConnection(Connection):
             self.socket = None
 
     def _connect_unix(self, path: str, timeout: float) -> socket.socket:
-        """A full listen queue refuses at once, where TCP would keep trying."""
+        """A Unix socket whose listen queue is full refuses at once, whereas TCP would keep trying.
+        So this repeats the attempt until `timeout` has passed.
+        """
         deadline = time.monotonic() + timeout
         opened = self.socket = socket.socket(socket.AF_UNIX)
         opened.settimeout(timeout)
@@ -213,7 +219,7 @@ class DirectConnection(Connection):
         exchange = self._write(opened, request)
         response = http.client.HTTPResponse(cast(socket.socket, exchange), method=request.method)
         response.begin()
-        if exchange.has_ended:  # http.client takes that for the end of the headers
+        if exchange.has_ended:  # http.client takes the end of the input for the end of the headers
             raise http.client.RemoteDisconnected("the connection ended in the middle of the answer")
         return response
 

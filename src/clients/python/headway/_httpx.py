@@ -71,8 +71,8 @@ class ProxiedConnection(Connection):
     def _trace(self, step: str, info: dict[str, Any]) -> None:
         if step.endswith((".connect_tcp.complete", ".start_tls.complete")):
             opened = self.adopt(info["return_value"].get_extra_info("socket"))
-            # Older versions leave Nagle's algorithm on, which holds back the body of each request
-            # for 40 ms.
+            # Older versions of httpx leave Nagle's algorithm on, which holds back the body of each
+            # request for 40 ms.
             with contextlib.suppress(OSError):
                 opened.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
 
@@ -125,8 +125,8 @@ class AsyncConnection:
             try:
                 response = await self.transport.handle_async_request(_build(self.endpoint, request))
             except Exception as error:
-                # Older versions let the errors of their network library through if a TLS handshake
-                # is cut off.
+                # Older versions of httpx let the errors of anyio through if a TLS handshake is cut
+                # off.
                 if type(error).__module__.startswith("anyio"):
                     raise httpx.ReadError(type(error).__name__) from error
                 raise

@@ -7,7 +7,7 @@ Ordinary requests take turns on POOL_MAX connections. Long polls have as many of
 cannot hold up a publish. When those are in use, a poll asks without waiting, so it cannot be held
 up by other polls either.
 
-Connections belong to one process or event loop, and any other starts without them. There is no
+Connections belong to one process or event loop; another process or loop opens its own. There is no
 lock, which fork() could leave locked: each operation on a list is atomic.
 """
 from __future__ import annotations
@@ -57,7 +57,7 @@ def send_once(endpoint: Endpoint, request: Request) -> Answer:
 def new_queue() -> _Queue:
     """Unlike a threading.Semaphore, a SimpleQueue also works in a signal handler.
 
-    Under eventlet, it would block all greenlets.
+    Under eventlet, a SimpleQueue would block all greenlets, so a Queue stands in for it there.
     """
     return queue.Queue() if "eventlet" in sys.modules else queue.SimpleQueue()
 
@@ -87,9 +87,10 @@ class _State(Generic[C, S]):
 
 
 def _forget_connections() -> None:
-    """A forked daemon closes all descriptors.
+    """Frees the inherited sockets in a forked child at once.
 
-    A socket that was freed after that would close an unrelated file with its number.
+    A program that daemonizes closes all its descriptors after the fork. A socket that was freed
+    later would then close an unrelated file that has got its number.
     """
     for pool in _pools:
         pool.states = {}
