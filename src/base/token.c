@@ -8,7 +8,8 @@
 
 #include <string.h>
 
-/* Every token and ticket is longer than this, so a name such as `hw_test` is not taken for one. */
+/* Every token and ticket is longer than this, so a short name with their prefix is not taken for
+ * one. */
 #define SHORT_LENGTH 32
 
 #define BASE64URL     G_CSET_A_2_Z G_CSET_a_2_z G_CSET_DIGITS "-_"
