@@ -17,31 +17,56 @@ import json
 import os
 import platform
 import shutil
+import socket
 import subprocess
 import sys
 import tempfile
 
+from support.headwayd import Headwayd
 from unittest_tap import Tap, diagnose
 
 ROUNDS = 2048
 SLACK = 0.05
-PATHS = ('publish-to-0', 'publish-to-1', 'publish-to-100', 'flood-on-full-ring', 'routed-push-and-pop', 'envelope')
+PATHS = ('publish-to-0', 'publish-to-1', 'publish-to-100', 'flood-on-full-ring', 'routed-push-and-pop', 'envelope', 'post-with-key')
 # The C library picks its string functions by the processor, which callgrind passes on: take the plain ones everywhere.
 FEATURES = ('AVX', 'AVX2', 'AVX512F', 'AVX512VL', 'AVX512BW', 'AVX_Fast_Unaligned_Load', 'BMI1', 'BMI2', 'ERMS', 'FSRM', 'LZCNT', 'MOVBE',
             'POPCNT', 'SSSE3', 'SSE4_1', 'SSE4_2', 'RTM', 'Fast_Unaligned_Copy', 'Fast_Copy_Backward', 'Prefer_No_VZEROUPPER')
 TUNABLES = 'glibc.cpu.hwcaps=' + ','.join('-' + feature for feature in FEATURES)
 
 
+def post_with_keys(callgrind, env, folder):
+    """Counts the whole main loop of a headwayd. The length changes from one request to the next, as the key does."""
+    daemon = Headwayd()
+    daemon.log = f'{folder}/log'
+    daemon.launch([*callgrind, '--toggle-collect=g_main_loop_run', os.environ['HEADWAYD'], '--no-dbus', f'--state-dir={folder}/state', f'--runtime-dir={folder}/run'],
+                  {**env, 'HOME': folder, 'GSETTINGS_BACKEND': 'memory', 'GSETTINGS_SCHEMA_DIR': os.environ['GSETTINGS_SCHEMA_DIR']})
+    try:
+        daemon.wait_ready()
+        with socket.socket(socket.AF_UNIX) as connection:
+            connection.connect(f'{folder}/run/http.sock')
+            for number in range(ROUNDS):
+                body = json.dumps({'topic': 't', 'data': 'x' * (100 - number % 2)})
+                connection.sendall(f'POST /bus/b/events HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n'
+                                   f'Idempotency-Key: {number:032x}\r\nContent-Length: {len(body)}\r\n\r\n{body}'.encode())
+                if not (answer := connection.recv(4096)).startswith(b'HTTP/1.1 200'):
+                    raise RuntimeError(f'the answer is {answer!r}')
+    finally:
+        daemon.end()
+
+
 def count(program, path):
     """Instructions of one round of @path."""
     with tempfile.TemporaryDirectory() as folder:
         out = os.path.join(folder, 'callgrind')
-        done = subprocess.run(
-            ['valgrind', '--tool=callgrind', f'--callgrind-out-file={out}', '--toggle-collect=hot_path_measured', program, path, str(ROUNDS)],
-            env={'GLIBC_TUNABLES': TUNABLES, 'G_SLICE': 'always-malloc', 'LC_ALL': 'C', 'PATH': os.environ['PATH']},
-            capture_output=True, text=True, timeout=60, check=False)
-        if done.returncode != 0:
-            raise RuntimeError(f'{path}: {done.stderr[-2000:]}')
+        callgrind = ['valgrind', '--tool=callgrind', f'--callgrind-out-file={out}']
+        env = {'GLIBC_TUNABLES': TUNABLES, 'G_SLICE': 'always-malloc', 'LC_ALL': 'C', 'PATH': os.environ['PATH']}
+        if path == 'post-with-key':
+            post_with_keys(callgrind, env, folder)
+        else:
+            done = subprocess.run([*callgrind, '--toggle-collect=hot_path_measured', program, path, str(ROUNDS)],
+                                  env=env, capture_output=True, text=True, timeout=60, check=False)
+            if done.returncode != 0:
+                raise RuntimeError(f'{path}: {done.stderr[-2000:]}')
         with open(out, encoding='utf-8') as file:
             for line in file:
                 if line.startswith(('summary:', 'totals:')):

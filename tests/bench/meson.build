@@ -27,13 +27,14 @@ if get_option('buildtype') == 'debugoptimized' and get_option('optimization') ==
   ]
   test('bench/hot-paths', python,
     args: hot_paths_args,
-    env: support_env,
+    env: test_env,
+    depends: daemon_files,
     # The flags of a distribution change the counts, so the quick set leaves it out.
     suite: ['unit', 'extended'],
     protocol: 'tap',
     timeout: 120,
   )
-  run_target('renew-budgets', command: [python] + hot_paths_args + '--renew', env: support_env)
+  run_target('renew-budgets', command: [python] + hot_paths_args + '--renew', env: test_env, depends: daemon_files)
 endif
 
 openssl_dep = dependency('openssl', required: false)
