@@ -7,7 +7,7 @@ import contextlib
 import http.client
 import json
 import os
-import select
+import selectors
 import signal
 import socket
 import subprocess
@@ -76,10 +76,10 @@ class Headwayd:
         assert self.process.stdout is not None
         deadline = time.monotonic() + PATIENCE
         # select() would refuse the high descriptors of a test that has many connections.
-        poller = select.poll()
-        poller.register(self.process.stdout, select.POLLIN)
+        poller = selectors.PollSelector()
+        poller.register(self.process.stdout, selectors.EVENT_READ)
         while b"\n" not in self.output:
-            if not poller.poll(max(0.0, deadline - time.monotonic()) * 1000):
+            if not poller.select(deadline - time.monotonic()):
                 raise AssertionError(
                     f"headwayd said nothing within {PATIENCE} s: {self.errors()[-2000:]}"
                 )
