@@ -120,7 +120,7 @@ def importing(scale: Scale, has_keys: bool) -> Numbers:
              for _ in range(scale.count(IMPORTED))]
     with Durable() as server:
         seconds = duration(lambda: server.publish_lines(lines, '/bus'))
-        if (stored := json.loads(server.ask('GET', '/bus/bench')[1])['lastEventId']) != len(lines):
+        if (stored := server.ask('GET', '/bus/bench')[1]['lastEventId']) != len(lines):
             raise Failed(f'{stored} of {len(lines)} events were stored')
     return {'events_per_s': len(lines) / seconds}
 

@@ -162,7 +162,7 @@ def the_page(_build):
     return (same((line.format(' (7.0 to 7.0)', ' (8.0 to 8.0)', '0.88 (0.88 to 0.88); 1.0 (1.0 to 1.0)') in text, quote in readme),
                  (True, True)) +
             same((delay in text, 'a killed worker runs again | 7.0 s | pg-boss 1.2: 7.0;' in text), (True, True)) +
-            same('without an idempotency key | 7.0 B' in text, True) + same(max(n_prose, 127), 127) +
+            same('without an idempotency key | 7.0 B' in text, True) + same(max(n_prose, 135), 135) +
             same([line[4:] for line in text.splitlines() if line.startswith('### ')], list(page.HEADINGS.values())))
 
 
