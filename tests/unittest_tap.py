@@ -137,8 +137,8 @@ def select_functions(functions: Iterable[Callable[..., Any]], default: bool = no
     """Returns the functions that this run includes, in their order and by the names of their cases.
 
     The name of a case is that of its function, with hyphens for underscores. A requested name
-    selects that case, or else all whose names contain it. If none is requested, @long decides,
-    and @default says whether a function without that mark is included.
+    selects that case. An argument of the program that is no whole name selects all cases whose names
+    contain it. If no name is requested, @long decides, and @default says whether a function without that mark is included.
     """
     named = {}
     for function in functions:
@@ -146,10 +146,11 @@ def select_functions(functions: Iterable[Callable[..., Any]], default: bool = no
         if name in named:
             sys.exit(f"two cases have the name {name}")
         named[name] = function
+    is_exact = bool(os.environ.get("HEADWAY_CASE"))
     words = [word.replace("_", "-") for word in requested_names()]
     if not words:
         return {name: each for name, each in named.items() if is_selected(each, default)}
-    parts = [word for word in words if word not in named]
+    parts = [word for word in words if word not in named and not is_exact]
     chosen = {name: each for name, each in named.items() if name in words or any(part in name for part in parts)}
     if not chosen:
         sys.exit(f"no case matches {' '.join(words)}")

@@ -24,7 +24,7 @@ AFFECTED = [
 # These affect only the tests that name them, and in tests/ also their own area.
 NAMED_ONLY = re.compile(
     r"(docs|debian|po|scripts|tests/(?!support/)\w+|\.ci)/"
-    r"|[^/]*\.md$|\.[^/]*$|(COPYING|Containerfile|Makefile)$"
+    r"|(tests/)?[^/]*\.md$|\.[^/]*$|(COPYING|Containerfile|Makefile)$"
 )
 
 

@@ -78,6 +78,7 @@ class Functions(unittest.TestCase):
 
     def test_an_unknown_name_and_a_name_of_two_cases_fail(self):
         self.assertEqual(self.lines("a_b", "other"), (1, []))
+        self.assertEqual(self.lines("a_b", HEADWAY_CASE="a"), (1, []))
         self.assertEqual(self.lines("a_b, a_b"), (1, []))
 
 
