@@ -286,9 +286,10 @@ assert len(asyncio.run(headway.AsyncClient().publish_many("b", events))) == 6
 import asyncio, gc, headway, logging, socket
 logging.disable()
 silent = socket.create_server(("127.0.0.1", 0))
-client = headway.AsyncClient(f"http://127.0.0.1:{silent.getsockname()[1]}")
 loop = asyncio.new_event_loop()
-loop.create_task(client.publish("b", "t"))
+for scheme in "http", "https":
+    client = headway.AsyncClient(f"{scheme}://127.0.0.1:{silent.getsockname()[1]}")
+    loop.create_task(client.publish("b", "t"))
 for _ in range(50):
     loop.run_until_complete(asyncio.sleep(0))
 loop.close()

@@ -62,6 +62,11 @@ async def _complete(
         await _wait(opened, to_write, request)
 
 
+def _cancel(task: asyncio.Task[Any]) -> bool:
+    """A call that is freed after its loop has closed must not use that loop."""
+    return not task.get_loop().is_closed() and task.cancel()
+
+
 async def _connect_to(family: int, address: Any) -> socket.socket:
     with contextlib.ExitStack() as stack:
         opened = stack.enter_context(socket.socket(family))
@@ -98,7 +103,7 @@ async def _connect_tcp(host: str, port: int) -> socket.socket:
                 return (connected or done).pop().result()
     finally:
         for attempt in attempts:
-            attempt.cancel()
+            _cancel(attempt)
 
 
 async def _connect(endpoint: Endpoint, request: Request) -> socket.socket:
@@ -137,7 +142,7 @@ class AsyncDirectConnection:
         try:
             await asyncio.wait([task], timeout=min(request.time_left(), CONNECT_TIMEOUT))
         finally:
-            is_late = task.cancel()
+            is_late = _cancel(task)
         if is_late:
             raise TimeoutError("timed out")
         return task.result()
