@@ -114,6 +114,7 @@ hw_engine_publish (
 {
   GError *error = NULL;
 
+  self->budget->publisher = hw_caller_get_account (caller);
   self->budget->now = now;
   if (G_UNLIKELY (caller->standing != NULL && caller->standing->file != NULL))
     note_program (self, caller->standing, batch);
@@ -135,6 +136,7 @@ hw_engine_publish (
     hw_batch_finish (batch, NULL);
   else
     submit (self, caller, bus, batch, now);
+  self->budget->now = (HwInstant){ 0 };
 }
 
 static gboolean

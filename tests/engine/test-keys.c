@@ -272,7 +272,7 @@ try_key (Crowd *self, guint bus, guint32 account, guint number, guint seconds)
   g_autoptr (GError) error = NULL;
   HwBatch *batch = make (&self->buses[bus], key, principal, "1", &result);
 
-  batch->account = account;
+  batch->account = self->budget->publisher = account;
   self->budget->now = (HwInstant){ .real_us = seconds * G_TIME_SPAN_SECOND + number };
   if (hw_keys_claim (self->buses[bus].keys, batch, NULL, SECONDS, self->budget->now, &error))
     {
@@ -337,11 +337,35 @@ test_old_keys_make_room_for_other_state (void)
   crowd.budget->now.real_us = 121 * G_TIME_SPAN_SECOND;
   /* Without an error, the caller only asks whether there is room to spare. */
   g_assert_false (hw_usage_check (usage, 7, value, HW_PRIORITY_NORMAL, NULL));
+  /* Nothing is forgotten for what would not fit anyway, or for the publish of another account. */
+  g_assert_false (
+    hw_usage_check (usage, 7, (HwCost){ (gint64) full + 1 }, HW_PRIORITY_NORMAL, &error));
+  g_clear_error (&error);
+  crowd.budget->publisher = 8;
+  g_assert_false (hw_usage_check (usage, 7, value, HW_PRIORITY_NORMAL, &error));
+  g_clear_error (&error);
+  crowd.budget->publisher = 7;
   g_assert_cmpuint (hw_budget_get_memory (crowd.budget), ==, full);
   g_assert_true (hw_usage_check (usage, 7, value, HW_PRIORITY_NORMAL, &error));
   g_assert_no_error (error);
   g_assert_cmpuint (full - hw_budget_get_memory (crowd.budget), >=, 1000);
   g_assert_cmpuint (full - hw_budget_get_memory (crowd.budget), <, 1200);
+}
+
+static void
+test_keys_of_another_account_hide_none (void)
+{
+  g_auto (Crowd) crowd = { 0 };
+  guint next;
+
+  set_up_crowd (&crowd);
+  /* Two accounts take turns as one principal. */
+  for (guint i = 0; i < 6; i++)
+    g_assert_cmpint (try_key (&crowd, 0, 6 + i % 2, i, 0), ==, PUBLISHED);
+  next = fill_quota (&crowd, 1, 7, 10, 100);
+  g_assert_cmpuint (fill_quota (&crowd, 1, 7, next, 121), ==, next + 3);
+  for (guint i = 0; i < 6; i += 2)
+    g_assert_cmpint (try_key (&crowd, 0, 6, i, 121), ==, REPEATED);
 }
 
 int
@@ -360,6 +384,8 @@ main (int argc, char **argv)
                    test_the_oldest_keys_of_any_bus_make_room);
   g_test_add_func ("/keys/full-quota/old-ones-make-room-for-other-state",
                    test_old_keys_make_room_for_other_state);
+  g_test_add_func ("/keys/full-quota/those-of-another-account-hide-none",
+                   test_keys_of_another_account_hide_none);
   g_test_add_func ("/keys/saved", test_saved);
 
   return g_test_run ();

@@ -301,16 +301,6 @@ check_memory (HwBudget *self, guint32 account, guint64 bytes, HwPriority priorit
   return hw_budget_blame (self, HW_RESOURCE_MEMORY, error);
 }
 
-/* An exchange for keys leaves the account's memory as it was, so it needs no second check. */
-static gboolean
-check_or_reclaim_memory (
-  HwBudget *self, guint32 account, guint64 bytes, HwPriority priority, GError **error)
-{
-  return check_memory (self, account, bytes, priority, NULL) ||
-         (error != NULL && ((self->reclaim != NULL && self->reclaim (self, account, bytes)) ||
-                            check_memory (self, account, bytes, priority, error)));
-}
-
 static gboolean
 check_overdraft (HwBudget *self,
                  guint32 account,
@@ -331,13 +321,20 @@ gboolean
 hw_usage_check (HwUsage *self, guint32 account, HwCost cost, HwPriority priority, GError **error)
 {
   HwBudget *budget = self->budget;
-  guint64 overdraft = hw_usage_measure_overdraft (self, (guint64) MAX (cost.disk, 0));
+  guint64 memory = (guint64) MAX (cost.memory, 0);
+  guint64 overdraft = hw_usage_measure_overdraft (self, (guint64) MAX (cost.disk, 0)) +
+                      (guint64) MAX (cost.bus_disk, 0);
 
-  return budget->limits == NULL ||
-         ((cost.memory <= 0 ||
-           check_or_reclaim_memory (budget, account, (guint64) cost.memory, priority, error)) &&
-          check_overdraft (budget, account, budget->reserved,
-                           overdraft + (guint64) MAX (cost.bus_disk, 0), priority, error));
+  if (budget->limits == NULL)
+    return TRUE;
+  if (memory == 0 || check_memory (budget, account, memory, priority, NULL))
+    return check_overdraft (budget, account, budget->reserved, overdraft, priority, error);
+  /* An exchange for keys leaves the account's memory as it was, so it needs no second check. */
+  if (error != NULL && account == budget->publisher && budget->reclaim != NULL &&
+      check_overdraft (budget, account, budget->reserved, overdraft, priority, NULL) &&
+      budget->reclaim (budget, account, memory))
+    return TRUE;
+  return error != NULL && check_memory (budget, account, memory, priority, error);
 }
 
 /* Several limits apply at once, so this does a binary search with hw_usage_check() instead of

@@ -85,11 +85,14 @@ struct _HwBudget
    * finds too much memory in use, the rings of this account are the first to lose events. */
   guint32 debtor;
 
-  /* Old idempotency keys make room for what would otherwise be refused. The first key sets up
+  /* Old idempotency keys make room for a publish that would be refused. The first key sets up
    * the next two members; see forget_old_keys() in keys.c. */
   GTree *oldest_keys;                                                   /* owned, nullable */
   gboolean (*reclaim) (HwBudget *self, guint32 account, guint64 bytes); /* nullable */
-  HwInstant now; /* the time of the latest publish, by which the age of keys is judged */
+  /* The account and the time of the publish that the engine is admitting. At other times `now` is
+   * zero, so no key counts as old. */
+  guint32 publisher;
+  HwInstant now;
 };
 
 /* The state of one bus. Its log embeds it. */
@@ -123,8 +126,8 @@ void hw_usage_clear (HwUsage *self);
 void hw_usage_configure (HwUsage *self, const HwBusOptions *options);
 
 /* Whether @account may add @cost. FALSE with QUOTA_EXCEEDED. This charges nothing, but may make
- * @account the `debtor` of the budget. A caller that passes @error is about to refuse a request, so
- * old keys of @account are first forgotten in exchange for the memory. */
+ * @account the `debtor` of the budget. A caller that passes @error is about to refuse a request. If
+ * that is a publish of @account, its old keys are first forgotten in exchange for the memory. */
 gboolean hw_usage_check (
   HwUsage *self, guint32 account, HwCost cost, HwPriority priority, GError **error);
 /* Returns: how many times @account may add @cost with HW_PRIORITY_NORMAL, at most G_MAXINT32. */

@@ -130,7 +130,7 @@ remove_key (HwKeys *self, Key *key)
   g_hash_table_remove (self->keys, key);
   if (self->unsaved == &key->age_link)
     self->unsaved = key->age_link.next;
-  if (key->link.prev == NULL && g_tree_remove (oldest_keys, key) && key->link.next != NULL)
+  if (g_tree_remove (oldest_keys, key) && key->link.next != NULL)
     g_tree_insert (oldest_keys, key->link.next->data, NULL);
   g_queue_unlink (&self->by_age, &key->age_link);
   g_queue_unlink (&owner->keys, &key->link);
@@ -195,7 +195,7 @@ add_key (HwKeys *self,
   if (budget->oldest_keys == NULL)
     budget->oldest_keys = g_tree_new (compare_keys);
   budget->reclaim = forget_old_keys;
-  if (owner->keys.length == 1)
+  if (key->link.prev == NULL || ((Key *) key->link.prev->data)->account != account)
     g_tree_insert (budget->oldest_keys, key, NULL);
   g_hash_table_add (self->keys, key);
   return key;
@@ -238,26 +238,49 @@ is_expired (const Key *self, guint seconds, HwInstant now)
   return self->first_id > 0 && now.real_us - self->real_us > seconds * (gint64) G_USEC_PER_SEC;
 }
 
+/* Returns: the bytes that the key in @link would free, or 0 if @account may not forget it. */
+static guint64
+measure_old_key (const HwBudget *budget, guint32 account, const GList *link)
+{
+  const Key *key = link != NULL ? link->data : NULL;
+
+  if (key == NULL || key->account != account || !is_expired (key, KEPT_SECONDS_MIN, budget->now))
+    return 0;
+  return (guint64) measure (key->owner->principal, key->text).memory;
+}
+
 /* Forgets the oldest keys of @account, on any bus, until they have freed @bytes of memory. Returns:
- * FALSE if it has run out of keys that are old enough.
+ * FALSE if the keys that are old enough would not free that much; none is forgotten then.
  *
  * Each principal keeps PRINCIPAL_KEYS_MIN keys on each bus, so with thousands of buses, keys alone
- * can use up a quota. `oldest_keys` of the budget has only the oldest key of each Owner, because an
- * entry for every key would take a quarter more memory. */
+ * can use up a quota. An entry in `oldest_keys` for every key would take a quarter more memory. So
+ * that tree has only the first of the consecutive keys that an account has in the list of an Owner.
+ */
 static gboolean
 forget_old_keys (HwBudget *budget, guint32 account, guint64 bytes)
 {
   const Key start = { .account = account, .real_us = G_MININT64 };
+  GTreeNode *node = g_tree_lower_bound (budget->oldest_keys, &start);
+  guint64 sum = 0, size;
 
-  for (guint64 freed = 0; freed < bytes;)
+  for (; sum < bytes; node = g_tree_node_next (node))
     {
-      GTreeNode *node = g_tree_lower_bound (budget->oldest_keys, &start);
-      Key *key = node != NULL ? g_tree_node_key (node) : NULL;
+      const GList *at = node != NULL ? &((Key *) g_tree_node_key (node))->link : NULL;
 
-      if (key == NULL || key->account != account ||
-          !is_expired (key, KEPT_SECONDS_MIN, budget->now))
+      if (measure_old_key (budget, account, at) == 0)
         return FALSE;
-      freed += (guint64) measure (key->owner->principal, key->text).memory;
+      /* A key that is in the tree itself is counted when its own node comes. */
+      do
+        sum += measure_old_key (budget, account, at);
+      while (sum < bytes && measure_old_key (budget, account, at = at->next) > 0 &&
+             g_tree_lookup_node (budget->oldest_keys, at->data) == NULL);
+    }
+  for (sum = 0; sum < bytes; sum += size)
+    {
+      Key *key = g_tree_node_key (g_tree_lower_bound (budget->oldest_keys, &start));
+
+      if ((size = measure_old_key (budget, account, &key->link)) == 0)
+        return FALSE;
       remove_key (key->table, key);
     }
   return TRUE;
