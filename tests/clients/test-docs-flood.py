@@ -154,6 +154,7 @@ class Flood:
         }
         await self.converse("before the floods", users, 3)
         self.assertFalse(self.faults)
+        self.assertIsNone(await self.site.call(FLOODER, "ask", "1" + " " * 100_000))
         for turn, name in enumerate(names):
             if own := await self.site.call(FLOODER, "list"):
                 info = json.loads(self.shell(f"headway info {own[0]['bus']} --json"))

@@ -73,7 +73,8 @@ class PageCase(ChatCase):
 
     def drop_stored_answers(self):
         bus = self.bus()
-        self.shell(f"headway pub {bus} filler --lines", ("x" * 1_000_000 + "\n") * 40)
+        self.shell(f"headway set {bus} --keep-bytes=1048576 --ring-size=16")
+        self.shell(f"headway pub {bus} filler --lines", ("x" * 30_000 + "\n") * 100)
         log = f"headway log {bus} '{bus.removeprefix('answers.')}.*'"
         harness.wait_for(lambda: not self.shell(log), "the retention")
 
@@ -228,7 +229,7 @@ class Scenarios:
         leader, other = (self.daemon(f"cluster-node={name}\n{settings}") for name in "ab")
         for machine in leader, other:
             self.environment = dict(machine.environment, PATH=self.environment["PATH"])
-            self.shell(setup)
+            self.shell(setup + commands("--storage=cluster"))
         self.environment["CHAT_ON_CLUSTER"] = "1"
         balancer = harness.free_port()
         self.serve_balancer(balancer, leader.port, other.port)

@@ -112,7 +112,8 @@ class ChatTest(FrameworkCase):
     def test_a_dropped_answer_is_an_error(self):
         self.ask_and_hold()
         bus = self.bus()
-        self.shell(f"headway pub {bus} filler --lines", ("x" * 1_000_000 + "\n") * 40)
+        self.shell(f"headway set {bus} --keep-bytes=1048576 --ring-size=16")
+        self.shell(f"headway pub {bus} filler --lines", ("x" * 30_000 + "\n") * 100)
         log = f"headway log {bus} '{bus.removeprefix('answers.')}.*'"
         harness.wait_for(lambda: not self.shell(log), "the retention")
         self.page.load(self.url)

@@ -7,14 +7,16 @@ import { Client } from 'headway-client';
 
 const ORIGIN = 'http://localhost:8080';
 const DAY = 86_400; // seconds
+const QUESTION_MAX = 100_000; // characters
 const UNANSWERED_MAX = 10; // questions of one user
+const LISTED_MAX = 50; // answers of one user
 const client = new Client();
 const answers = new Map(); // by user; a stand-in for your database
 const latestCalls = new Map(); // by user
 
 /** Returns the name and the options of the bus that has the answers of a user. */
 function busOf(user) {
-  if (process.env.CHAT_ON_CLUSTER) return ['answers', { storage: 'cluster', keepBytes: 1e9 }];
+  if (process.env.CHAT_ON_CLUSTER) return ['answers', { storage: 'cluster' }];
   // Tickets can take half of maxSubscribers, so a user can have 32 streams open.
   return [`answers.${user}`, { storage: 'durable', expireSeconds: 30 * DAY, maxSubscribers: 64 }];
 }
@@ -26,13 +28,14 @@ async function ensureBus(user) {
 }
 
 async function ask(user, question) {
+  if (question.length > QUESTION_MAX) return [413];
   const unanswered = await client.listJobs('questions', { topics: [user] });
   if (unanswered.length >= UNANSWERED_MAX) return [429];
   const bus = await ensureBus(user);
   const after = await client.position(bus);
   const id = await client.publish('questions', user, { bus, question });
   const answer = { question, id, bus, topic: `${user}.${id}`, after };
-  answers.get(user).push(answer);
+  answers.set(user, [...answers.get(user), answer].slice(-LISTED_MAX));
   return [200, answer];
 }
 

@@ -12,7 +12,9 @@ import headway
 
 ORIGIN = "http://localhost:8080"
 DAY = 86_400  # seconds
+QUESTION_MAX = 100_000  # characters
 UNANSWERED_MAX = 10  # questions of one user
+LISTED_MAX = 50  # answers of one user
 client = headway.Client()
 answers: dict[str, list[dict[str, Any]]] = {}  # by user; a stand-in for your database
 locks: dict[str, threading.Lock] = {}  # by user
@@ -21,7 +23,7 @@ locks: dict[str, threading.Lock] = {}  # by user
 def bus_of(user: str) -> tuple[str, dict[str, Any]]:
     """Returns the name and the options of the bus that has the answers of a user."""
     if os.environ.get("CHAT_ON_CLUSTER"):
-        return "answers", dict(storage="cluster", keep_bytes=10**9)
+        return "answers", dict(storage="cluster")
     # Tickets can take half of max_subscribers, so a user can have 32 streams open.
     return f"answers.{user}", dict(storage="durable", expire_seconds=30 * DAY, max_subscribers=64)
 
@@ -33,13 +35,15 @@ def ensure_bus(user: str) -> str:
 
 
 def ask(user: str, question: str) -> tuple[int, object]:
+    if len(question) > QUESTION_MAX:
+        return 413, None
     if len(client.list_jobs("questions", topics=[user])) >= UNANSWERED_MAX:
         return 429, None
     bus = ensure_bus(user)
     after = client.position(bus)
     job = client.publish("questions", user, {"bus": bus, "question": question})
     answer = {"question": question, "id": job, "bus": bus, "topic": f"{user}.{job}", "after": after}
-    answers[user].append(answer)
+    answers[user] = [*answers[user], answer][-LISTED_MAX:]
     return 200, answer
 
 
@@ -73,7 +77,7 @@ class Handler(BaseHTTPRequestHandler):
         # A stand-in for your login: each browser is a user.
         cookie = re.search(r"\bchat_user=([\w-]{1,64})", self.headers.get("Cookie", ""), re.ASCII)
         user = cookie[1] if cookie else str(uuid.uuid4())
-        body = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()
+        body = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode(errors="replace")
         # The client serves its calls in order, so each user gets only one place in that line.
         with locks.setdefault(user, threading.Lock()):
             status, result = handle(self.path, user, body)

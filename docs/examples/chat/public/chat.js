@@ -18,8 +18,9 @@ async function follow({ bus, topic, after }, draw) {
   const onLoss = () => loss.abort();
   const options = { ticket, after, onLoss, signal: loss.signal, pauseWhenHidden: true };
   for await (const event of subscribe(`/bus/${bus}/events`, options)) {
-    if (event.type === 'message' && typeof event.data === 'string') {
-      runs.set(event.topic, (runs.get(event.topic) ?? '') + event.data);
+    if (event.type === 'message') {
+      const text = typeof event.data === 'string' ? event.data : ''; // hides the output of tools
+      runs.set(event.topic, (runs.get(event.topic) ?? '') + text);
       draw([...runs.values()].at(-1));
     }
     if (event.type === 'job_cancelled') return 'Stopped';
@@ -49,7 +50,8 @@ async function show(answer) {
     complain(error);
     return 'Interrupted';
   });
-  stop.hidden = true;
+  // The job may still be running after the page has lost track of its answer.
+  stop.hidden = ['Done', 'Stopped', 'Failed'].includes(state.value);
 }
 
 /** One at a time, so that a tab takes only one of the browser's connections. */
