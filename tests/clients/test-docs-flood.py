@@ -162,6 +162,9 @@ class Flood:
             async with floods[name]():
                 await self.converse(name, users[turn * ACTIVE :][:ACTIVE], WORDS)
         await for_each(users, 10, self.reload)
+        for _ in range(3):
+            await self.site.call(FLOODER, "ask", "1" + " " * 99_999)
+        self.assertLess(len(json.dumps(await self.site.call(FLOODER, "list"))), 110_000)
 
     def flood(self, names, changes=None):
         self.start_chat(changes)

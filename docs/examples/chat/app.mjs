@@ -27,6 +27,13 @@ async function ensureBus(user) {
   return bus;
 }
 
+/** Keeps the list of a user small, because each page fetches all of it. */
+function remember(user, answer) {
+  const earlier = answers.get(user).slice(1 - LISTED_MAX);
+  for (const each of earlier) each.question = each.question.slice(0, 1000);
+  answers.set(user, [...earlier, answer]);
+}
+
 async function ask(user, question) {
   if (question.length > QUESTION_MAX) return [413];
   const unanswered = await client.listJobs('questions', { topics: [user] });
@@ -35,7 +42,7 @@ async function ask(user, question) {
   const after = await client.position(bus);
   const id = await client.publish('questions', user, { bus, question });
   const answer = { question, id, bus, topic: `${user}.${id}`, after };
-  answers.set(user, [...answers.get(user), answer].slice(-LISTED_MAX));
+  remember(user, answer);
   return [200, answer];
 }
 

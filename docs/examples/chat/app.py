@@ -34,6 +34,14 @@ def ensure_bus(user: str) -> str:
     return bus
 
 
+def remember(user: str, answer: dict[str, Any]) -> None:
+    """Keeps the list of a user small, because each page fetches all of it."""
+    earlier = answers[user][1 - LISTED_MAX :]
+    for each in earlier:
+        each["question"] = each["question"][:1000]
+    answers[user] = [*earlier, answer]
+
+
 def ask(user: str, question: str) -> tuple[int, object]:
     if len(question) > QUESTION_MAX:
         return 413, None
@@ -43,7 +51,7 @@ def ask(user: str, question: str) -> tuple[int, object]:
     after = client.position(bus)
     job = client.publish("questions", user, {"bus": bus, "question": question})
     answer = {"question": question, "id": job, "bus": bus, "topic": f"{user}.{job}", "after": after}
-    answers[user] = [*answers[user], answer][-LISTED_MAX:]
+    remember(user, answer)
     return 200, answer
 
 

@@ -250,7 +250,8 @@ measure_old_key (const HwBudget *budget, guint32 account, const GList *link)
 }
 
 /* Forgets the oldest keys of @account, on any bus, until they have freed @bytes of memory. Returns:
- * FALSE if the keys that are old enough would not free that much; none is forgotten then.
+ * FALSE if the keys that are old enough would not free that much. None is forgotten then, unless an
+ * old key whose publish still waits stands between them.
  *
  * Each principal keeps PRINCIPAL_KEYS_MIN keys on each bus, so with thousands of buses, keys alone
  * can use up a quota. An entry in `oldest_keys` for every key would take a quarter more memory. So
