@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Celery under outages, full buses, blocked interpreters and many queues."""
+import ast
 import os
 import pathlib
 import re
@@ -138,9 +139,10 @@ class Faults(FaultCase):
             r"ImportError: .*Celery 5.* lacks celery.result.AsyncResult._maybe_set_cache",
         )
         for path in pathlib.Path(rig.PYTHON_PACKAGE, "headway/celery").glob("*.py"):
+            code_without_comments = ast.unparse(ast.parse(path.read_text()))
             found = re.findall(
                 r"(?:from|import) (?:celery|kombu).*\b_\w+|(?<![\w.])(?!self\.|job\.)\w[\w.]*(?:\(\))?\._[a-z]\w*",
-                path.read_text(),
+                code_without_comments,
             )
             self.assertEqual([] if path.name == "_private.py" else found, [], path.name)
 
