@@ -6,6 +6,7 @@ docs/performance.md describes the method. Without options, it measures everythin
 Writes results.json, report.txt and growth.svg. Exits with 1 if a goal is missed, and with 130 if it was interrupted.
 """
 import argparse
+import contextlib
 import dataclasses
 import fnmatch
 import json
@@ -61,12 +62,24 @@ def count_ticks(pid):
         return 0
 
 
+def count_disk_ticks(proc='/proc'):
+    """Of the kernel threads that write for a journal or a loop device. They are children of kthreadd, which has the pid 2."""
+    ticks = 0
+    with contextlib.suppress(OSError), open(f'{proc}/2/task/2/children', encoding='ascii') as children:
+        for pid in children.read().split():
+            with contextlib.suppress(OSError), open(f'{proc}/{pid}/stat', encoding='utf-8') as stat:
+                name, _, fields = stat.read().partition('(')[2].rpartition(')')
+                if name.startswith(('kworker/', 'jbd2/', 'loop')):
+                    ticks += sum(map(int, fields.split()[11:13]))
+    return ticks
+
+
 def cpu_seconds():
-    """What all processes have worked, and what this one with its descendants. Interrupts are left out, because the syncs of a
-    contender cause enough of them to look like a disturbance."""
+    """What all processes have worked, and what this one with its descendants. Interrupts and the kernel's threads for the disk are
+    left out, because the syncs of a contender keep them busy enough to look like a disturbance."""
     with open('/proc/stat', encoding='ascii') as file:
         user, nice, system = (int(word) for word in file.readline().split()[1:4])
-    return [ticks / os.sysconf('SC_CLK_TCK') for ticks in (user + nice + system, count_ticks(os.getpid()))]
+    return [ticks / os.sysconf('SC_CLK_TCK') for ticks in (user + nice + system - count_disk_ticks(), count_ticks(os.getpid()))]
 
 
 def measure(run, scale, keep_dirty):

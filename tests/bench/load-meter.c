@@ -70,7 +70,33 @@ process_cpu_s (int pid)
   return (double) (user + system) / (double) sysconf (_SC_CLK_TCK);
 }
 
-/* The work of all processors together, in seconds. */
+/* The time of the kernel threads that write for a journal or a loop device, in seconds. They are
+ * children of kthreadd, which has the pid 2. */
+static double
+disk_threads_cpu_s (void)
+{
+  g_autofree char *text = NULL;
+  g_auto (GStrv) pids = NULL;
+  double sum = 0;
+
+  if (!g_file_get_contents ("/proc/2/task/2/children", &text, NULL, NULL))
+    return 0;
+  pids = g_strsplit (g_strstrip (text), " ", -1);
+  for (guint i = 0; pids[i] != NULL; i++)
+    {
+      g_autofree char *path = g_strdup_printf ("/proc/%s/comm", pids[i]);
+      g_autofree char *name = NULL;
+
+      if (g_file_get_contents (path, &name, NULL, NULL) &&
+          (g_str_has_prefix (name, "kworker/") || g_str_has_prefix (name, "jbd2/") ||
+           g_str_has_prefix (name, "loop")))
+        sum += process_cpu_s (atoi (pids[i]));
+    }
+  return sum;
+}
+
+/* The work of all processors together, in seconds. The kernel's threads for the disk are left out,
+ * because the syncs of a contender keep them busy enough to look like a disturbance. */
 static double
 machine_busy_s (void)
 {
@@ -80,7 +106,8 @@ machine_busy_s (void)
   if (!g_file_get_contents ("/proc/stat", &text, NULL, NULL) ||
       sscanf (text, "cpu %lu %lu %lu %*u %*u %lu %lu", &user, &nice, &system, &irq, &softirq) != 5)
     return 0;
-  return (double) (user + nice + system + irq + softirq) / (double) sysconf (_SC_CLK_TCK);
+  return (double) (user + nice + system + irq + softirq) / (double) sysconf (_SC_CLK_TCK) -
+         disk_threads_cpu_s ();
 }
 
 static double
@@ -106,9 +133,9 @@ void
 load_meter_begin (LoadMeter *self)
 {
   self->is_measuring = TRUE;
+  self->busy_s = machine_busy_s ();
   self->server_cpu_s = servers_cpu_s (self);
   self->own_cpu_s = own_cpu_s ();
-  self->busy_s = machine_busy_s ();
   self->begin_ns = load_now_ns ();
 }
 

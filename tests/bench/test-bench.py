@@ -65,6 +65,19 @@ def peers_that_are_missing(_build):
             same(result['goals'][0]['verdict'], 'not measured: b: nginx is not installed'))
 
 
+def the_threads_of_the_disk_are_no_disturbance(_build: str) -> list[str]:
+    threads = {3: ('kworker/u8:5-loop0', 1), 4: ('jbd2/loop0-8', 20), 5: ('loop1', 300), 6: ('kswapd0', 4000)}
+    with tempfile.TemporaryDirectory() as proc:
+        without_kthreadd = bench.count_disk_ticks(proc)
+        files = {f'{pid}/stat': f'{pid} ({name}) I 2 0 0 0 -1 0 0 0 0 0 0 {ticks} 0 0' for pid, (name, ticks) in threads.items()}
+        # The thread 7 has ended since the list was read.
+        for name, text in {**files, '2/task/2/children': '3 7 4 5 6 '}.items():
+            os.makedirs(os.path.dirname(f'{proc}/{name}'))
+            with open(f'{proc}/{name}', 'w', encoding='ascii') as file:
+                file.write(text)
+        return same((without_kthreadd, bench.count_disk_ticks(proc)), (0, 321))
+
+
 def dirty_runs(_build):
     shares = [0.9, 0.16, 0.15]
     numbers, thrown_away = bench.measure(lambda scale: {'n': 1, 'foreign_share': shares.pop(0)}, SCALE, False)
@@ -267,7 +280,8 @@ def main(build):
     for check in (goals, peers_that_are_missing, dirty_runs, medians, goals_compare_what_ran_in_the_same_round, arguments_that_mean_nothing,
                   the_page, only_sound_results_are_published, an_update_changes_only_its_rows, two_digits,
                   the_readme_quotes_the_page, the_newest_redis_and_valkey_are_found,
-                  one_of_redis_and_valkey_is_enough, a_disturbed_round_is_replaced, a_backlog_grows_until_it_lasts, real_rows):
+                  one_of_redis_and_valkey_is_enough, a_disturbed_round_is_replaced, the_threads_of_the_disk_are_no_disturbance,
+                  a_backlog_grows_until_it_lasts, real_rows):
         out.check(check.__name__.replace('_', '-'), check(build))
     return out.finish()
 
