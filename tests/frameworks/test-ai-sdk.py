@@ -117,7 +117,19 @@ class ChatTest(FrameworkCase):
         log = f"headway log {bus} '{bus.removeprefix('answers.')}.*'"
         harness.wait_for(lambda: not self.shell(log), "the retention")
         self.page.load(self.url)
-        self.assert_shows("Q5 The answer is no longer available Ask")
+        self.assert_shows("Q5 The answer is no longer available Stop Ask")
+        self.page.click("button")
+        self.wait_log("aborted")
+
+    def test_a_new_conversation_follows_one_that_is_too_long(self):
+        self.ask(2)
+        self.assert_shows("Q2 1 2 Ask")
+        self.ask("x" * 100_000)
+        self.assert_shows("Q2 1 2 Qx+ ask failed with the status 413 Ask")
+        self.page.click("[value='New conversation']")
+        self.assert_shows("Ask")
+        self.ask(3)
+        self.assert_survives_reload("Q3 1 2 3 Ask")
 
 
 if __name__ == "__main__":

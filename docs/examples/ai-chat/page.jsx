@@ -3,7 +3,7 @@
 import { useChat } from '@ai-sdk/react';
 import { StrictMode } from 'react';
 import { createRoot } from 'react-dom/client';
-import { call, createTransport } from './transport.js';
+import { LOST, call, createTransport } from './transport.js';
 
 function Chat({ transport, saved }) {
   const chat = useChat({ transport, messages: saved, resume: true });
@@ -11,6 +11,13 @@ function Chat({ transport, saved }) {
     event.preventDefault();
     chat.sendMessage({ text: event.target.question.value });
   }
+  function startAnew() {
+    chat.setMessages([]);
+    chat.clearError();
+  }
+  const isAnswering = ['submitted', 'streaming'].includes(chat.status);
+  // The job may still be running after the page has lost track of its answer.
+  const canStop = isAnswering || chat.error?.message === LOST;
   return (
     <>
       {chat.messages.map(({ id, role, parts }) => (
@@ -19,12 +26,12 @@ function Chat({ transport, saved }) {
         </p>
       ))}
       <p role="alert">{chat.error?.message}</p>
-      {['submitted', 'streaming'].includes(chat.status) ? (
-        <button onClick={() => transport.stop().catch(alert)}>Stop</button>
-      ) : (
+      {canStop && <button onClick={() => transport.stop().catch(alert)}>Stop</button>}
+      {!isAnswering && (
         <form onSubmit={ask}>
           <input name="question" aria-label="Question" defaultValue="Count to 500" required />
           <button>Ask</button>
+          <input type="button" value="New conversation" onClick={startAnew} />
         </form>
       )}
     </>

@@ -3,6 +3,8 @@
 import { createUIMessageStream } from 'ai';
 import { subscribe } from 'headway-client/browser';
 
+export const LOST = 'The answer is no longer available';
+
 export async function call(name, body) {
   const response = await fetch(`/api/${name}`, { method: 'POST', body });
   if (!response.ok) throw new Error(`${name} failed with the status ${response.status}`);
@@ -26,7 +28,7 @@ function follow({ bus, topic, after }, abortSignal) {
       writer.write(event.data);
       if (['finish', 'error'].includes(event.data.type)) return;
     }
-    if (!abortSignal.aborted) throw new Error('The answer is no longer available');
+    if (!abortSignal.aborted) throw new Error(LOST);
   }
   return createUIMessageStream({ execute, onError: (error) => error.message });
 }

@@ -30,7 +30,9 @@ async function ensureBus(user) {
 /** Keeps the list of a user small, because each page fetches all of it. */
 function remember(user, answer) {
   const earlier = answers.get(user).slice(1 - LISTED_MAX);
-  for (const each of earlier) each.question = each.question.slice(0, 1000);
+  for (const each of earlier) {
+    if (each.question.length > 1000) each.question = `${each.question.slice(0, 999)}…`;
+  }
   answers.set(user, [...earlier, answer]);
 }
 

@@ -38,7 +38,8 @@ def remember(user: str, answer: dict[str, Any]) -> None:
     """Keeps the list of a user small, because each page fetches all of it."""
     earlier = answers[user][1 - LISTED_MAX :]
     for each in earlier:
-        each["question"] = each["question"][:1000]
+        if len(each["question"]) > 1000:
+            each["question"] = each["question"][:999] + "…"
     answers[user] = [*earlier, answer]
 
 
