@@ -99,7 +99,7 @@ def find(address: str) -> Program:
     unseeded, _, seed = address.partition("@")
     path, _, case = unseeded.partition(":")
     folder, _, name = path.partition("/")
-    if not name:
+    if not name or not folder.startswith("build"):
         raise LookupError(f'"{address}" is no test; expected FOLDER/PROGRAM, such as build/cli-sub')
     if name not in programs_in(folder):
         raise LookupError(

@@ -8,7 +8,7 @@ foreach unit : ['text', 'top-view']
   )
 endforeach
 
-# The scripts find the programs by HEADWAY and HEADWAYD of test_env.
+# test_env passes the paths of the programs in the variables HEADWAY and HEADWAYD.
 test('cli-arguments', python,
   args: files('test-cli-arguments.py'),
   env: test_env,
