@@ -104,13 +104,21 @@ class Stage:
             f"{name}.log"
         ).read_text()
 
+    def is_asleep(self):
+        return all(
+            ") S " in pathlib.Path(f"/proc/{worker.pid}/stat").read_text()
+            for worker in self.workers
+        )
+
     def stop_workers(self, number=signal.SIGTERM):
         for worker in self.workers:
             os.killpg(worker.pid, number) if number == signal.SIGKILL else worker.send_signal(
                 number
             )
         while self.workers:
-            self.workers.pop().wait()
+            # A worker that ignores the signal stays in the list, so that it is killed at the end.
+            self.workers[-1].wait(4 * PATIENCE)
+            self.workers.pop()
 
     def play(self, scenario):
         for path in [*pathlib.Path().glob("gate-*"), *pathlib.Path().glob("runs")]:
