@@ -5,11 +5,13 @@ HEADWAY_PYTHON names another interpreter with httpx for the cases that run a pro
 """
 import asyncio
 import contextlib
+import gzip
 import os
 import socket
 import sys
 import threading
 import unittest.mock
+import zlib
 
 import rig
 from rig import PATIENCE, wait_for
@@ -22,6 +24,9 @@ OK = b"HTTP/1.1 200 OK\r\nContent-Type: application/json\r\n"
 PLAIN = OK + b"Content-Length: 3\r\nX-Empty:\r\n\r\n[1]"
 CHUNKED = OK + b"Transfer-Encoding: chunked\r\n\r\n2;a=b\r\n[1\r\n1\r\n]\r\n0\r\n"
 LOST = "unavailable", None, None
+GZIP, DEFLATE = gzip.compress(b"[1]"), zlib.compress(b"[1]")
+COMPRESSED = OK + b"Content-Encoding: %s\r\nContent-Length: %d\r\n\r\n%s"
+COMPRESSED_CHUNK = OK + b"Content-Encoding: gzip\r\nTransfer-Encoding: chunked\r\n\r\n%x\r\n%s\r\n"
 # an answer, the outcome of the call, and whether the connection can take another call
 ANSWERS = [
     (PLAIN, [1], True),
@@ -34,6 +39,14 @@ ANSWERS = [
     (b"HTTP/1.1 503 Away\r\nRETRY-AFTER: 7\r\nContent-Length: 0\r\n\r\n", (None, 503, 7), True),
     (OK + b"Connection: Close\r\nContent-Length: 3\r\n\r\n[1]", [1], False),
     (b"HTTP/1.0 200 OK\r\nContent-Length: 3\r\n\r\n[1]", b"[1]", False),
+    (OK + b"Content-Length: 3, 3\r\n\r\n[1]", [1], True),
+    (COMPRESSED % (b"GZIP", len(GZIP), GZIP), [1], True),
+    (COMPRESSED % (b"deflate", len(DEFLATE), DEFLATE), [1], True),
+    (COMPRESSED % (b"identity", 3, b"[1]"), [1], True),
+    (COMPRESSED % (b"gzip", 0, b""), None, True),
+    (COMPRESSED_CHUNK % (len(GZIP), GZIP) + b"0\r\n\r\n", [1], True),
+    (COMPRESSED % (b"gzip", 3, b"[1]"), LOST, False),
+    (OK + b"Content-Length: 3, 2\r\n\r\n[1]", LOST, False),
     (OK + b"Content-Length: -3\r\n\r\n[1]", LOST, False),
     (b"SSH-2.0-x\r\n", LOST, False),
 ]
@@ -117,6 +130,13 @@ class Blocking(rig.Case):
         server = Server(self, lambda connection: connection.sendall(OK + b"X: y\r\n" * 200_000))
         with self.assertRaisesRegex(headway.Error, "not valid HTTP"):
             self.finish(self.connect(server.address).request("GET", "/health"))
+
+    def test_a_malformed_chunk_is_refused_before_the_timeout(self):
+        server = Server(self, lambda connection: connection.sendall(text))
+        for good, bad in (b"2;a=b", b"two"), (b"\r\n1\r\n", b"\r\none\r\n"), (b"2;a=b", b"1"):
+            text = CHUNKED.replace(good, bad) + b"\r\n"
+            with self.subTest(text), self.assertRaisesRegex(headway.Error, "not valid HTTP"):
+                self.finish(self.connect(server.address).request("GET", "/health"))
 
     def test_an_answer_before_the_end_of_the_request_is_read(self):
         early = b"HTTP/1.1 413 Large\r\nContent-Length: 0\r\n\r\n"

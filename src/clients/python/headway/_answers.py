@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import functools
 import re
+import zlib
 from http.client import HTTPException, RemoteDisconnected
 from typing import Mapping
 
@@ -16,6 +17,8 @@ HEAD_MAX = 1 << 20  # bytes
 
 _EMPTY_LINE = re.compile(rb"\n\r?\n")
 _CHUNK_SIZE = re.compile(rb"(?:\r?\n)?([0-9A-Fa-f]{1,15})[ \t]*(?:;.*)?\r?\n")
+# A proxy may join two equal Content-Length headers with a comma (RFC 9110, section 8.6).
+_LENGTH = re.compile(r"([0-9]{1,18})(?:[ \t]*,[ \t]*\1)*")
 # These stand for the length of a body whose head gives none.
 _CHUNKED, _UNTIL_CLOSED = -1, -2
 
@@ -28,11 +31,10 @@ def _parse_head(head: bytes) -> tuple[int, Mapping[str, str], int, bool]:
     first, *lines = head.decode("latin-1").split("\n")
     headers = {name.lower(): value.strip() for name, _, value in (x.partition(":") for x in lines)}
     text = headers.get("content-length")
-    if not re.match(r"HTTP/1\.[01] [0-9]{3}", first) or not re.fullmatch(
-        "[0-9]{1,18}", text or "0"
-    ):
+    number = _LENGTH.fullmatch(text or "0")
+    if not re.match(r"HTTP/1\.[01] [0-9]{3}", first) or not number:
         raise HTTPException(f"the answer is not valid HTTP: {head[:80]!r}")
-    status, length = int(first[9:12]), int(text) if text else _UNTIL_CLOSED
+    status, length = int(first[9:12]), int(number[1]) if text else _UNTIL_CLOSED
     if status < 200 or status in (204, 304):
         length = 0
     elif "transfer-encoding" in headers:
@@ -50,7 +52,19 @@ def _join_chunks(data: bytearray, at: int) -> tuple[bytes, int] | None:
             end = _EMPTY_LINE.search(data, at - 1)
             return (b"".join(chunks), end.end()) if end else None
         chunks.append(data[line.end() : at])
+    if data.find(b"\n", at + 2) >= 0:  # a whole line stands where a size should
+        raise HTTPException(f"the answer is not valid HTTP: {bytes(data[at : at + 80])!r}")
     return None
+
+
+def _decompress(body: bytes, headers: Mapping[str, str]) -> bytes:
+    """A request without Accept-Encoding allows a proxy to compress the answer."""
+    if not body or headers.get("content-encoding", "").lower() not in ("gzip", "deflate"):
+        return body
+    try:
+        return zlib.decompress(body, 32 + zlib.MAX_WBITS)  # 32 accepts the header of either
+    except zlib.error as cause:
+        raise HTTPException(f"the answer cannot be decompressed: {cause}") from cause
 
 
 def parse_answer(data: bytearray, method: str, has_ended: bool) -> tuple[Answer, bool] | None:
@@ -67,13 +81,14 @@ def parse_answer(data: bytearray, method: str, has_ended: bool) -> tuple[Answer,
         elif length == _UNTIL_CLOSED and has_ended:
             length = len(data) - at
         if 0 <= length <= len(data) - at:
-            body = bytes(data[at : at + length])
+            body = _decompress(bytes(data[at : at + length]), headers)
             is_reusable = keeps_alive and not has_ended and at + length == len(data)
             return Answer(status, headers, body), is_reusable
         # Walking through the chunks after each read would take quadratic time.
         if length == _CHUNKED and (has_ended or _EMPTY_LINE.search(data, len(data) - 3)):
             if whole := _join_chunks(data, at):
-                return Answer(status, headers, whole[0]), keeps_alive and whole[1] == len(data)
+                body = _decompress(whole[0], headers)
+                return Answer(status, headers, body), keeps_alive and whole[1] == len(data)
     elif len(data) > HEAD_MAX or not b"HTTP/".startswith(data[at : at + 5]):
         raise HTTPException(f"the answer is not valid HTTP: {bytes(data[at : at + 80])!r}")
     if has_ended:
