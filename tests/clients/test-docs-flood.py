@@ -164,7 +164,10 @@ class Flood:
         await for_each(users, 10, self.reload)
         for _ in range(3):
             await self.site.call(FLOODER, "ask", "1" + " " * 99_999)
-        self.assertLess(len(json.dumps(await self.site.call(FLOODER, "list"))), 110_000)
+        listed = await self.site.call(FLOODER, "list")
+        self.assertLess(len(json.dumps(listed)), 110_000)
+        questions = [answer["question"] for answer in listed[-2:]]
+        self.assertEqual(questions, ["1" + " " * 998 + "…", "1" + " " * 99_999])
 
     def flood(self, names, changes=None):
         self.start_chat(changes)

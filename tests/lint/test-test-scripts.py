@@ -218,6 +218,11 @@ class Running(Project):
         )
         self.assertTrue((self.root / "build/src/cli/headway").exists())
 
+    def test_the_path_of_a_source_file_is_refused_with_the_expected_form(self):
+        done = self.call("scripts/run-tests.py", "tests/cli/test-sub.py")
+        self.assertEqual(done.returncode, 2)
+        self.assertIn("expected FOLDER/PROGRAM", done.stderr)
+
     def test_the_summary_names_a_case_that_passed_only_with_longer_times(self):
         self.write(self.script_of("http/log-long"), STRETCHED)
         line = "repeated: build/http/log-long:A.test_b, after AssertionError: too late\n"
