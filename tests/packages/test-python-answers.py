@@ -42,10 +42,14 @@ ANSWERS = [
     (OK + b"Content-Length: 3, 3\r\n\r\n[1]", [1], True),
     (COMPRESSED % (b"GZIP", len(GZIP), GZIP), [1], True),
     (COMPRESSED % (b"deflate", len(DEFLATE), DEFLATE), [1], True),
+    (COMPRESSED % (b"deflate", len(DEFLATE) - 6, DEFLATE[2:-4]), [1], True),
+    (COMPRESSED % (b"identity, gzip", len(GZIP), GZIP), [1], True),
     (COMPRESSED % (b"identity", 3, b"[1]"), [1], True),
     (COMPRESSED % (b"gzip", 0, b""), None, True),
     (COMPRESSED_CHUNK % (len(GZIP), GZIP) + b"0\r\n\r\n", [1], True),
-    (COMPRESSED % (b"gzip", 3, b"[1]"), LOST, False),
+    (COMPRESSED % (b"gzip", 3, b"[1]"), [1], True),
+    (PLAIN.replace(b": 3", b": %020d" % 3), [1], True),
+    (CHUNKED.replace(b"2;", b"%016x;" % 2) + b"\r\n", [1], True),
     (OK + b"Content-Length: 3, 2\r\n\r\n[1]", LOST, False),
     (OK + b"Content-Length: -3\r\n\r\n[1]", LOST, False),
     (b"SSH-2.0-x\r\n", LOST, False),
@@ -129,6 +133,12 @@ class Blocking(rig.Case):
     def test_an_endless_head_is_refused(self):
         server = Server(self, lambda connection: connection.sendall(OK + b"X: y\r\n" * 200_000))
         with self.assertRaisesRegex(headway.Error, "not valid HTTP"):
+            self.finish(self.connect(server.address).request("GET", "/health"))
+
+    def test_damaged_compressed_json_is_an_error(self):
+        text = COMPRESSED % (b"gzip", len(GZIP) - 9, GZIP[:-9])
+        server = Server(self, lambda connection: connection.sendall(text))
+        with self.assertRaises(headway.Error):
             self.finish(self.connect(server.address).request("GET", "/health"))
 
     def test_a_malformed_chunk_is_refused_before_the_timeout(self):

@@ -5,6 +5,7 @@ http.client and httpx each take longer for this than headwayd takes for the whol
 """
 from __future__ import annotations
 
+import contextlib
 import functools
 import re
 import zlib
@@ -16,9 +17,11 @@ from ._protocol import Answer
 HEAD_MAX = 1 << 20  # bytes
 
 _EMPTY_LINE = re.compile(rb"\n\r?\n")
-_CHUNK_SIZE = re.compile(rb"(?:\r?\n)?([0-9A-Fa-f]{1,15})[ \t]*(?:;.*)?\r?\n")
+_CHUNK_SIZE = re.compile(rb"(?:\r?\n)?0*([0-9A-Fa-f]{1,15})[ \t]*(?:;.*)?\r?\n")
 # A proxy may join two equal Content-Length headers with a comma (RFC 9110, section 8.6).
-_LENGTH = re.compile(r"([0-9]{1,18})(?:[ \t]*,[ \t]*\1)*")
+_LENGTH = re.compile(r"0*([0-9]{1,18})(?:[ \t]*,[ \t]*0*\1)*")
+# The formats to try for each content coding. Some senders of `deflate` leave out the zlib header.
+_WBITS = {"gzip": [16 + zlib.MAX_WBITS], "deflate": [zlib.MAX_WBITS, -zlib.MAX_WBITS]}
 # These stand for the length of a body whose head gives none.
 _CHUNKED, _UNTIL_CLOSED = -1, -2
 
@@ -57,14 +60,21 @@ def _join_chunks(data: bytearray, at: int) -> tuple[bytes, int] | None:
     return None
 
 
-def _decompress(body: bytes, headers: Mapping[str, str]) -> bytes:
-    """A request without Accept-Encoding allows a proxy to compress the answer."""
-    if not body or headers.get("content-encoding", "").lower() not in ("gzip", "deflate"):
-        return body
-    try:
-        return zlib.decompress(body, 32 + zlib.MAX_WBITS)  # 32 accepts the header of either
-    except zlib.error as cause:
-        raise HTTPException(f"the answer cannot be decompressed: {cause}") from cause
+def _decompress(body: bytes, codings: str) -> bytes:
+    """A request without Accept-Encoding allows a proxy to compress the answer. A body that cannot
+    be decompressed stays as it is, because a proxy may also label a plain body wrongly.
+    """
+    for coding in reversed(codings.lower().split(",")):
+        for wbits in _WBITS.get(coding.strip(), ()):
+            with contextlib.suppress(zlib.error):
+                body = zlib.decompress(body, wbits)
+                break
+    return body
+
+
+def _to_answer(status: int, headers: Mapping[str, str], body: bytes) -> Answer:
+    codings = headers.get("content-encoding")
+    return Answer(status, headers, _decompress(body, codings) if codings else body)
 
 
 def parse_answer(data: bytearray, method: str, has_ended: bool) -> tuple[Answer, bool] | None:
@@ -81,14 +91,13 @@ def parse_answer(data: bytearray, method: str, has_ended: bool) -> tuple[Answer,
         elif length == _UNTIL_CLOSED and has_ended:
             length = len(data) - at
         if 0 <= length <= len(data) - at:
-            body = _decompress(bytes(data[at : at + length]), headers)
+            body = bytes(data[at : at + length])
             is_reusable = keeps_alive and not has_ended and at + length == len(data)
-            return Answer(status, headers, body), is_reusable
+            return _to_answer(status, headers, body), is_reusable
         # Walking through the chunks after each read would take quadratic time.
         if length == _CHUNKED and (has_ended or _EMPTY_LINE.search(data, len(data) - 3)):
             if whole := _join_chunks(data, at):
-                body = _decompress(whole[0], headers)
-                return Answer(status, headers, body), keeps_alive and whole[1] == len(data)
+                return _to_answer(status, headers, whole[0]), keeps_alive and whole[1] == len(data)
     elif len(data) > HEAD_MAX or not b"HTTP/".startswith(data[at : at + 5]):
         raise HTTPException(f"the answer is not valid HTTP: {bytes(data[at : at + 80])!r}")
     if has_ended:
