@@ -57,6 +57,10 @@ class FunctionCase(unittest.FunctionTestCase):
     def id(self) -> str:
         return f"__main__.{self.name}"
 
+    def __str__(self) -> str:
+        """The inherited method needs a __name__, which a functools.partial does not have."""
+        return self.name
+
 
 class SuiteLoader(unittest.TestLoader):
     """Leaves out the cases of a class that @long assigns to another suite."""

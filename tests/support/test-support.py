@@ -69,6 +69,12 @@ class Functions(unittest.TestCase):
         expected = ["not ok 1 - fails", "ok 2 - skips # SKIP no time", "ok 3 - a-b"]
         self.assertEqual(self.lines("fails, skips, slow, a_b"), (1, expected))
 
+    def test_a_case_can_be_any_callable(self):
+        """Since Python 3.12, unittest turns each case into a string to record its duration."""
+        case = "unittest_tap.FunctionCase('a-b', functools.partial(int))"
+        done = run(f"import functools, unittest_tap; print({case}); raise SystemExit")
+        self.assertEqual(done.stdout, "a-b\n", done.stderr)
+
     def test_a_whole_name_selects_only_that_case_in_any_suite(self):
         found = self.lines("a_b, a_b_c, slow", HEADWAY_CASE="slow a-b")
         self.assertEqual(found, (0, ["ok 1 - a-b", "ok 2 - slow"]))
