@@ -28,6 +28,8 @@ lint_tests = {
 foreach name, arguments : lint_tests
   test('lint-' + name, python,
     args: [files(name + '.py')] + arguments,
+    # clang-tidy needs the generated header that tests/dbus/proxy-client.c includes.
+    depends: name == 'linters' ? [stock_proxies] : [],
     env: support_env,
     protocol: 'tap',
     suite: 'lint',
