@@ -7,6 +7,8 @@ foreach name : ['blob', 'options', 'path', 'peer', 'variant']
     protocol: 'tap',
     suite: 'unit',
     env: test_env,
+    # The damaged messages of test-blob.c announce megabytes, which MALLOC_PERTURB_ makes malloc() fill.
+    timeout: 120,
   )
 endforeach
 
