@@ -227,7 +227,10 @@ class SessionTest(Tools, SessionCase):
 
     def test_that_wait_ends_after_two_seconds(self):
         flooder, known, late = self.known(), self.known(), self.raw()
-        stream = self.stream(self.daemon, "b", root="bus", query="?topic=marker")
+        # The marker has to leave before the flood is over. On the flooded bus it would wait behind
+        # other events, and a busy headwayd puts off the writes to a plain stream for up to 50 ms.
+        markers = self.root.create("markers")
+        stream = self.stream(self.daemon, "markers", root="bus", query="?fair=1")
         stream.read_frames(1)
         # The kernel freezes headwayd as it writes the marker, however busy the machine is.
         fcntl.fcntl(stream.socket, fcntl.F_SETOWN, self.daemon.pid)
@@ -236,7 +239,8 @@ class SessionTest(Tools, SessionCase):
             self.flood(flooder)
             self.leave(flooder)
             serial = self.publish(late)
-            self.publish(known, "marker")
+            known.send(NAME, markers, BUS, *PUBLISH, "marker", "1", {})
+            self.pass_on(known)
             fcntl.fcntl(stream.socket, fcntl.F_SETFL, os.O_ASYNC | os.O_NONBLOCK)
         stream.read_frames(2)
         stream.close()
