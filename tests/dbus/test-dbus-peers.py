@@ -331,6 +331,8 @@ def a_descriptor_that_is_slow_to_close_holds_up_nobody(server, name):
     message.set_unix_fd_list(Gio.UnixFDList.new_from_array([os.dup(sender.fileno())]))
     # The server has to be the last to close it, after this client and the message bus.
     os.kill(server.process.pid, signal.SIGSTOP)
+    # Until its main thread has taken the signal, its other threads can still read and close it.
+    os.waitid(os.P_PID, server.process.pid, os.WSTOPPED)
     client.connection.send_message(message, Gio.DBusSendMessageFlags.NONE)
     client.connection.flush_sync(None)
     del message
