@@ -324,6 +324,7 @@ headway_client_init (HeadwayClient *self)
   hw_link_init (&self->link);
   self->lanes = (HwLanes){ .link = &self->link, .client = self, .tidy = tidy };
   g_mutex_init (&self->lanes.lock);
+  g_mutex_init (&self->lanes.failed_lock);
 }
 
 /**

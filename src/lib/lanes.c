@@ -9,6 +9,7 @@
 #include "lib/shortcut.h"
 
 #include <glib/gi18n-lib.h>
+#include <unistd.h>
 
 /* A lane takes four descriptors, and headwayd allows a D-Bus connection 64 pending calls. Further
  * asynchronous waits of a thread share one lane, in which each waits for a short turn. */
@@ -38,13 +39,11 @@ typedef struct
   gboolean is_bypass;     /* the second lane of `thread`, see must_bypass() */
   int n_guarded;          /* atomic: jobs for which is_guarded() held */
   int n_users;            /* atomic: jobs and callers; at 0 any thread may take the lane */
-  gboolean is_exiting;    /* no callback will run any more, so failed publishes are counted */
-  guint n_failed;
-  GError *failure; /* owned, nullable: of the first of those */
 } Lane;
 
 typedef struct
 {
+  HwLanes *lanes;            /* borrowed, outlives `task`; NULL if `task` is */
   Lane *lane;                /* borrowed; NULL once the job has ended */
   HwCall *call;              /* owned */
   GTask *task;               /* owned, and owns the job; NULL: the caller waits */
@@ -56,7 +55,17 @@ typedef struct
   gboolean is_for_report; /* a log handler has made the call for a report */
   gboolean is_given_up;   /* an exit has reported it as lost */
   GSource *waiver;        /* owned, nullable: see on_waive() */
+  GError *failure;        /* owned; set while `link` is in the `failed` of `lanes` */
+  pid_t pid;              /* of the process in which it has failed */
 } Job;
+
+/* The publishes that an exit reports. */
+typedef struct
+{
+  guint count;
+  gboolean has_own; /* not all of them were published for a report; see report.h */
+  GError *cause;    /* owned, nullable: the failure of the first one that has failed */
+} Losses;
 
 /* --- Jobs ----------------------------------------------------------------------------------- */
 
@@ -111,6 +120,33 @@ pass_turn (HwCall *call, gpointer user_data)
   start_job (job->lane->jobs.head->data);
 }
 
+static gboolean
+on_callback_due (gpointer task)
+{
+  Job *job = g_task_get_task_data (task);
+  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&job->lanes->failed_lock);
+
+  g_queue_unlink (&job->lanes->failed, &job->link);
+  g_clear_error (&job->failure);
+  return G_SOURCE_REMOVE;
+}
+
+/* Keeps a failure for the exit to report, because the application may never run its main context
+ * again. The source has the priority of the callback and is attached first. So it runs just before
+ * the callback, which may itself end the program. */
+static void
+keep_failure (Job *job)
+{
+  g_autoptr (GSource) idle = g_idle_source_new ();
+
+  job->failure = g_error_copy (job->call->error);
+  job->pid = getpid ();
+  g_mutex_lock (&job->lanes->failed_lock);
+  g_queue_push_tail_link (&job->lanes->failed, &job->link);
+  g_mutex_unlock (&job->lanes->failed_lock);
+  g_task_attach_source (job->task, idle, on_callback_due);
+}
+
 /* Runs in the pump, so GTask leaves the callback to the application's context. */
 static void
 end_job (HwCall *call, gpointer user_data)
@@ -138,9 +174,8 @@ end_job (HwCall *call, gpointer user_data)
   g_atomic_int_add (&lane->n_users, -1);
   if (task == NULL)
     return;
-  if (lane->is_exiting && call->is_publish && call->error != NULL && !job->is_given_up &&
-      !g_cancellable_is_cancelled (g_task_get_cancellable (task)) && lane->n_failed++ == 0)
-    lane->failure = g_error_copy (call->error);
+  if (call->is_publish && call->error != NULL)
+    keep_failure (job);
   if (call->error != NULL)
     g_task_return_error (task, g_steal_pointer (&call->error));
   else
@@ -486,20 +521,28 @@ count_publishes (Lane *lane)
   return n;
 }
 
-/* Gives up after `retry-ms` without an answer, like a publisher. Precondition: the pump is locked.
- * Returns: the number of lost events. Sets @cause to the first failure, unless it is set. */
-static guint
-finish_publishes (Lane *lane, gint64 start_us, GError **cause)
+static void
+give_up (Job *job, Losses *losses)
+{
+  job->is_given_up = TRUE;
+  losses->count++;
+  losses->has_own |= !job->is_for_report;
+  if (losses->cause == NULL && job->failure != NULL)
+    losses->cause = g_error_copy (job->failure);
+}
+
+/* Gives up after `retry-ms` without an answer, like a publisher. Precondition: the pump is
+ * locked. */
+static void
+finish_publishes (Lane *lane, gint64 start_us, Losses *losses)
 {
   gint64 patience_us =
     MAX (hw_pump_get_link (lane->pump)->retry_ms, 1000) * G_TIME_SPAN_MILLISECOND;
   gint64 deadline_us = start_us + patience_us;
   gint64 until_us;
-  guint n_lost;
 
   if (count_publishes (lane) == 0)
-    return 0;
-  lane->is_exiting = TRUE;
+    return;
   while (lane->jobs.length > 0 && (until_us = hw_exit_limit_wait (deadline_us)) > 0)
     {
       guint n_jobs = lane->jobs.length;
@@ -508,21 +551,27 @@ finish_publishes (Lane *lane, gint64 start_us, GError **cause)
       if (lane->jobs.length < n_jobs)
         deadline_us = MIN (g_get_monotonic_time () + patience_us, start_us + HW_FINAL_FLUSH_MAX_US);
     }
-  n_lost = lane->n_failed + count_publishes (lane);
   /* A later report counts them again, because the first may be among them. */
   for (GList *at = lane->jobs.head; at != NULL; at = at->next)
+    if (((Job *) at->data)->call->is_publish)
+      give_up (at->data, losses);
+}
+
+/* After a fork(), the parent reports the failures that the child has inherited. */
+static void
+give_up_failed (HwLanes *self, Losses *losses)
+{
+  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->failed_lock);
+  pid_t pid = getpid ();
+
+  for (GList *at = self->failed.head; at != NULL; at = at->next)
     {
       Job *job = at->data;
 
-      n_lost += job->is_given_up && job->call->is_publish ? 1 : 0;
-      job->is_given_up = TRUE;
+      if (!job->is_given_up && job->pid == pid &&
+          !g_cancellable_is_cancelled (g_task_get_cancellable (job->task)))
+        give_up (job, losses);
     }
-  if (*cause == NULL)
-    *cause = g_steal_pointer (&lane->failure);
-  g_clear_error (&lane->failure);
-  lane->n_failed = 0;
-  lane->is_exiting = FALSE;
-  return n_lost;
 }
 
 /* A thread that is blocked in a call has locked its lane, and runs the calls in it. */
@@ -530,8 +579,7 @@ static void
 finish_at_exit (gpointer data, gint64 start_us)
 {
   HwLanes *self = data;
-  g_autoptr (GError) cause = NULL;
-  guint n_lost = 0;
+  Losses losses = { 0 };
   g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->lock);
 
   for (GSList *at = self->lanes; at != NULL; at = at->next)
@@ -540,15 +588,18 @@ finish_at_exit (gpointer data, gint64 start_us)
 
       if (!hw_pump_trylock (lane->pump))
         continue;
-      n_lost += finish_publishes (lane, start_us, &cause);
+      finish_publishes (lane, start_us, &losses);
       hw_pump_unlock (lane->pump);
     }
   g_clear_pointer (&locker, g_mutex_locker_free);
-  if (n_lost > 0)
-    hw_report (G_LOG_DOMAIN, G_LOG_LEVEL_WARNING,
-               _ ("%u of the asynchronous publishes were not confirmed before the program exited: "
-                  "%s; wait for their results to handle this error"),
-               n_lost, cause != NULL ? cause->message : hw_exit_describe_timeout ());
+  give_up_failed (self, &losses);
+  if (losses.count > 0)
+    hw_report_failure (
+      !losses.has_own, G_LOG_LEVEL_WARNING,
+      _ ("%u of the asynchronous publishes were not confirmed before the program exited: "
+         "%s; wait for their results to handle this error"),
+      losses.count, losses.cause != NULL ? losses.cause->message : hw_exit_describe_timeout ());
+  g_clear_error (&losses.cause);
   log_unheard (self);
 }
 
@@ -558,6 +609,7 @@ hw_lanes_clear (HwLanes *self)
   log_unheard (self);
   hw_exit_remove_hook (self);
   g_clear_pointer (&self->buses, g_hash_table_unref);
+  g_mutex_clear (&self->failed_lock);
   g_mutex_clear (&self->lock);
 }
 
@@ -594,6 +646,7 @@ hw_lanes_run_async (HwLanes *self,
 
   if (call->is_publish)
     hw_exit_add_hook (finish_at_exit, self, TRUE);
+  job->lanes = self;
   job->call = call;
   job->is_for_report = hw_report_is_in_handler ();
   if (call->is_publish && callback == NULL)

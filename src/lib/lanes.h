@@ -26,6 +26,11 @@ typedef struct
   GError *unheard_cause;    /* owned, nullable */
   gboolean has_own_unheard; /* not all of them were published for a report; see report.h */
   gint64 quiet_until_us;
+
+  /* The asynchronous publishes that have failed, and whose callbacks have not run yet. They have a
+   * lock of their own because they are added in a pump, which is locked after `lock`. */
+  GMutex failed_lock;
+  GQueue failed; /* the elements are borrowed */
 } HwLanes;
 
 /* @call: (transfer full). Returns: (transfer full): its result. */

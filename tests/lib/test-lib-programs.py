@@ -71,6 +71,41 @@ class Programs(Case):
         self.assertEqual((refused.wait_exit(), self.last_id("b")), (0, 3))
         self.assertRegex("\n".join(refused.err), "1 of the asynchronous publishes.*topic")
 
+    def fail_during_a_call(self, arguments, end=""):
+        """The publish fails while the program is in a blocking call, whose error it handles."""
+        return self.script(
+            f"""
+            import ctypes
+            cancellable = Gio.Cancellable()
+            client.publish_async('b', 'a..b', 1, {arguments})
+            try: client.publish('no bus', 't', 1)
+            except GLib.Error: pass
+            {end}"""
+        )
+
+    def test_exit_reports_a_failure_whose_callback_has_not_run(self):
+        for program in (
+            self.fail_during_a_call("None, None"),
+            self.fail_during_a_call("None, print"),
+            self.fail_during_a_call(
+                "None, None",
+                "client.close(); os.wait() if os.fork() else client.publish_async('b', 't', 1, "
+                "cancellable.cancel() or cancellable, None)",
+            ),
+        ):
+            self.assertEqual((program.wait_exit(), program.out), (0, []), program.err)
+            reports = [line for line in program.err if "asynchronous publishes" in line]
+            self.assertRegex("\n".join(reports), r'\A.* 1 of the .*topic "a..b".*\Z')
+
+    def test_exit_reports_no_failure_that_was_heard_or_cancelled(self):
+        for program in (
+            self.fail_during_a_call(
+                "None, lambda *_: ctypes.CDLL(None).exit(0)", "GLib.MainLoop().run()"
+            ),
+            self.fail_during_a_call("cancellable, print", "cancellable.cancel()"),
+        ):
+            self.assertEqual((program.wait_exit(), program.err), (0, []))
+
     def test_ctrl_c_and_multiprocessing_complete_asynchronous_publishes(self):
         program = self.script(
             """
