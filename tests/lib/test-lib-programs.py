@@ -106,23 +106,6 @@ class Programs(Case):
         ):
             self.assertEqual((program.wait_exit(), program.err), (0, []))
 
-    def test_asyncio_warns_only_of_a_failure_that_nobody_awaits(self):
-        program = self.script(
-            """
-            kept = []
-            async def main():
-                client.publish_async('b', 'dropped..', 1)
-                kept.append(client.publish_async('b', 'kept..', 1))
-                cancelled = client.publish_async('b', 'cancelled..', 1)
-                client.publish_async('b', 't', 1)
-                try: await client.publish_async('b', 'awaited..', 1)
-                except GLib.Error: cancelled.close()
-            asyncio.run(main())"""
-        )
-        self.assertEqual((program.wait_exit(), self.last_id("b")), (0, 1), program.err)
-        reports = [line for line in program.err if "topic" in line]
-        self.assertRegex("\n".join(reports), r'\A.*Warning.*"dropped.*\n.*Warning.*"kept.*\Z')
-
     def test_ctrl_c_and_multiprocessing_complete_asynchronous_publishes(self):
         program = self.script(
             """

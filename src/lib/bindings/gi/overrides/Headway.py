@@ -307,18 +307,6 @@ class _Operation(collections.abc.Coroutine[Any, Any, Any]):
         return self
 
 
-class _Publish(_Operation):
-    """Warns of a failure that nobody has awaited. The library cannot, because its callback has run."""
-
-    def __del__(self) -> None:
-        if not hasattr(self, 'call') or not self.call.results or self.call.cancellable.is_cancelled():
-            return
-        try:
-            self.finish(self.call.take_result())
-        except GLib.Error as error:
-            warnings.warn(f'an asynchronous publish has failed: {error.message}; await it to handle this error', RuntimeWarning)
-
-
 # --- Values ---------------------------------------------------------------------------------------------------------
 
 def _to_plain(value: Any) -> Any:
@@ -465,7 +453,6 @@ def _wrap_pair(cls: Any, name: str) -> None:
     names = [argument.get_name() for argument in start.get_arguments() if not argument.get_name().startswith('n_')]
     names = names[:names.index('callback')]
     direct = _raising(getattr(cls, name))
-    operation = _Publish if cls is _module.Client and name.startswith('publish') else _Operation
 
     def bind(arguments: tuple[Any, ...], keywords: dict[str, Any]) -> dict[str, Any]:
         return {'cancellable': None, **_bind(name, names, arguments, keywords)}
@@ -486,8 +473,8 @@ def _wrap_pair(cls: Any, name: str) -> None:
         keywords = bind(arguments, keywords)
         # A worker notices a cancellation only when the loop runs again, and not at all once its job has arrived.
         abandon = self.pause if cls is _module.Worker and name == 'next' else None
-        return operation(bridge, functools.partial(start, self, **keywords), functools.partial(finish, self), keywords['cancellable'],
-                         abandon=abandon)
+        return _Operation(bridge, functools.partial(start, self, **keywords), functools.partial(finish, self), keywords['cancellable'],
+                          abandon=abandon)
 
     asynchronous.__doc__ = start.__doc__
     if cls is not _module.Handler:
