@@ -270,7 +270,10 @@ class Bindings(Case):
     def test_publishes_wait_for_headwayd_together(self):
         self.stop_daemon()
         many = "client = Headway.Client(retry_ms=300)", "for _ in range(200): client.publish_async('b', 't', '1')"
-        self.assertEqual(self.try_publish("client", *many), ["unavailable"])
+        program = self.python(*many, "try: client.publish('b', 't', '1')",
+                              "except GLib.Error as error: print(Headway.Error(error.code).value_nick)")
+        self.assertEqual((program.wait_exit(), program.out), (0, ["unavailable"]), program.err)
+        self.assertRegex("\n".join(program.err), "200 of the asynchronous publishes.*not running")
 
     def test_a_handler_is_told_why_its_bus_cannot_be_made(self):
         program = self.python("handler = Headway.Handler(bus='a b')", "handler.start()",
