@@ -5,11 +5,11 @@
 
 #include "lib/exit.h"
 #include "lib/guards.h"
+#include "lib/process.h"
 #include "lib/report.h"
 #include "lib/shortcut.h"
 
 #include <glib/gi18n-lib.h>
-#include <unistd.h>
 
 /* A lane takes four descriptors, and headwayd allows a D-Bus connection 64 pending calls. Further
  * asynchronous waits of a thread share one lane, in which each waits for a short turn. */
@@ -56,7 +56,7 @@ typedef struct
   gboolean is_given_up;   /* an exit has reported it as lost */
   GSource *waiver;        /* owned, nullable: see on_waive() */
   GError *failure;        /* owned; set while `link` is in the `failed` of `lanes` */
-  pid_t pid;              /* of the process in which it has failed */
+  int generation;         /* of the process in which it has failed; see process.h */
 } Job;
 
 /* The publishes that an exit reports. */
@@ -140,7 +140,7 @@ keep_failure (Job *job)
   g_autoptr (GSource) idle = g_idle_source_new ();
 
   job->failure = g_error_copy (job->call->error);
-  job->pid = getpid ();
+  job->generation = hw_process_get_generation ();
   g_mutex_lock (&job->lanes->failed_lock);
   g_queue_push_tail_link (&job->lanes->failed, &job->link);
   g_mutex_unlock (&job->lanes->failed_lock);
@@ -562,13 +562,12 @@ static void
 give_up_failed (HwLanes *self, Losses *losses)
 {
   g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->failed_lock);
-  pid_t pid = getpid ();
 
   for (GList *at = self->failed.head; at != NULL; at = at->next)
     {
       Job *job = at->data;
 
-      if (!job->is_given_up && job->pid == pid &&
+      if (!job->is_given_up && job->generation == hw_process_get_generation () &&
           !g_cancellable_is_cancelled (g_task_get_cancellable (job->task)))
         give_up (job, losses);
     }
