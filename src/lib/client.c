@@ -473,7 +473,7 @@ hw_client_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
 {
   g_return_val_if_fail (g_task_is_valid (result, self), NULL);
 
-  return g_task_propagate_pointer (G_TASK (result), error);
+  return hw_lanes_finish (G_TASK (result), error);
 }
 
 /* --- Calls ---------------------------------------------------------------------------------- */

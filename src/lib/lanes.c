@@ -3,6 +3,7 @@
 
 #include "lib/lanes.h"
 
+#include "lib/client.h"
 #include "lib/exit.h"
 #include "lib/guards.h"
 #include "lib/process.h"
@@ -23,7 +24,7 @@
 
 #define BUSES_MAX 1024
 
-/* Between two messages about failed publishes without a callback. */
+/* Between two messages about failed publishes whose results nobody has asked for. */
 #define REPORT_INTERVAL_S 10
 
 typedef struct
@@ -53,7 +54,7 @@ typedef struct
   GList link;
   gboolean is_guarded;
   gboolean is_for_report; /* a log handler has made the call for a report */
-  gboolean is_given_up;   /* an exit has reported it as lost */
+  gboolean is_given_up;   /* a report has counted it as lost */
   GSource *waiver;        /* owned, nullable: see on_waive() */
   GError *failure;        /* owned; set while `link` is in the `failed` of `lanes` */
   int generation;         /* of the process in which it has failed; see process.h */
@@ -71,6 +72,7 @@ typedef struct
 
 static void end_job (HwCall *call, gpointer user_data);
 static void pass_turn (HwCall *call, gpointer user_data);
+static void on_task_freed (gpointer data, GObject *task);
 
 /* Whether @call may have to wait for a handler of its own connection. */
 static gboolean
@@ -120,31 +122,17 @@ pass_turn (HwCall *call, gpointer user_data)
   start_job (job->lane->jobs.head->data);
 }
 
-static gboolean
-on_callback_due (gpointer task)
-{
-  Job *job = g_task_get_task_data (task);
-  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&job->lanes->failed_lock);
-
-  g_queue_unlink (&job->lanes->failed, &job->link);
-  g_clear_error (&job->failure);
-  return G_SOURCE_REMOVE;
-}
-
-/* Keeps a failure for the exit to report, because the application may never run its main context
- * again. The source has the priority of the callback and is attached first. So it runs just before
- * the callback, which may itself end the program. */
+/* Keeps a failure until the application asks for it. If it never does, the failure is reported when
+ * the task is freed or the program exits. */
 static void
 keep_failure (Job *job)
 {
-  g_autoptr (GSource) idle = g_idle_source_new ();
+  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&job->lanes->failed_lock);
 
   job->failure = g_error_copy (job->call->error);
   job->generation = hw_process_get_generation ();
-  g_mutex_lock (&job->lanes->failed_lock);
   g_queue_push_tail_link (&job->lanes->failed, &job->link);
-  g_mutex_unlock (&job->lanes->failed_lock);
-  g_task_attach_source (job->task, idle, on_callback_due);
+  g_object_weak_ref (G_OBJECT (job->task), on_task_freed, job);
 }
 
 /* Runs in the pump, so GTask leaves the callback to the application's context. */
@@ -452,13 +440,12 @@ hw_lanes_tidy (HwLanes *self)
     }
 }
 
-/* --- Publishes without a callback ------------------------------------------------------------ */
+/* --- Failures that nobody asks for ----------------------------------------------------------- */
 
+/* Precondition: `failed_lock` is held. */
 static void
 log_unheard (HwLanes *self)
 {
-  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->lock);
-
   if (self->n_unheard > 0)
     hw_report_failure (
       !self->has_own_unheard, G_LOG_LEVEL_MESSAGE,
@@ -471,42 +458,103 @@ log_unheard (HwLanes *self)
   self->quiet_until_us = g_get_monotonic_time () + REPORT_INTERVAL_S * G_TIME_SPAN_SECOND;
 }
 
-static gboolean
-on_report_due (gpointer task)
+/* Precondition: `failed_lock` is held. */
+static void
+count_unheard (HwLanes *self, Job *job)
 {
-  log_unheard (g_task_get_task_data (task));
+  job->is_given_up = TRUE;
+  self->n_unheard++;
+  self->has_own_unheard |= !job->is_for_report;
+  g_clear_error (&self->unheard_cause);
+  self->unheard_cause = g_error_copy (job->failure);
+}
+
+static gboolean
+on_report_due (gpointer reference)
+{
+  g_autoptr (HeadwayClient) client = g_weak_ref_get (reference);
+
+  if (client != NULL)
+    {
+      g_mutex_lock (&hw_lanes_of (client)->failed_lock);
+      log_unheard (hw_lanes_of (client));
+      g_mutex_unlock (&hw_lanes_of (client)->failed_lock);
+    }
   return G_SOURCE_REMOVE;
 }
 
 static void
+free_weak_ref (gpointer reference)
+{
+  g_weak_ref_clear (reference);
+  g_free (reference);
+}
+
+/* Logs the failure of @job now, or counts it for the next message. The timer does not keep the
+ * client alive, because its context may never run again. Precondition: `failed_lock` is held. */
+static void
+report_unheard (HwLanes *self, Job *job)
+{
+  gint64 pause_us = self->quiet_until_us - g_get_monotonic_time ();
+
+  count_unheard (self, job);
+  if (pause_us <= 0)
+    log_unheard (self);
+  else if (self->n_unheard == 1)
+    {
+      g_autoptr (GSource) timer = g_timeout_source_new ((guint) (pause_us / 1000));
+      GWeakRef *reference = g_new0 (GWeakRef, 1);
+
+      g_weak_ref_init (reference, self->client);
+      g_source_set_callback (timer, on_report_due, reference, free_weak_ref);
+      g_source_attach (timer, g_task_get_context (job->task));
+    }
+}
+
+/* Whether the failure of @job is still to be reported. After a fork(), the parent reports the
+ * failures that the child has inherited. */
+static gboolean
+needs_report (const Job *job)
+{
+  return !job->is_given_up && job->generation == hw_process_get_generation () &&
+         !g_cancellable_is_cancelled (g_task_get_cancellable (job->task));
+}
+
+/* Removes @job from the failures that are kept, if it is among them. */
+static void
+drop_failure (Job *job)
+{
+  if (job->failure == NULL)
+    return;
+  g_mutex_lock (&job->lanes->failed_lock);
+  g_queue_unlink (&job->lanes->failed, &job->link);
+  g_clear_error (&job->failure);
+  g_mutex_unlock (&job->lanes->failed_lock);
+}
+
+static void
+on_task_freed (gpointer data, GObject *task)
+{
+  Job *job = data;
+
+  g_mutex_lock (&job->lanes->failed_lock);
+  if (job->failure != NULL && needs_report (job))
+    report_unheard (job->lanes, job);
+  g_mutex_unlock (&job->lanes->failed_lock);
+  drop_failure (job);
+}
+
+/* The callback of a publish that has none. Whichever process runs it reports the failure, because
+ * the parent of a daemon exits without doing so. */
+static void
 on_unheard (GObject *client, GAsyncResult *result, gpointer user_data)
 {
   HwLanes *self = user_data;
-  const Job *job = g_task_get_task_data (G_TASK (result));
-  g_autoptr (GError) error = NULL;
-  g_autoptr (GVariant) answer = g_task_propagate_pointer (G_TASK (result), &error);
-  gint64 pause_us;
-  gboolean is_first;
+  Job *job = g_task_get_task_data (G_TASK (result));
+  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->failed_lock);
 
-  if (answer != NULL || g_error_matches (error, G_IO_ERROR, G_IO_ERROR_CANCELLED))
-    return;
-  g_mutex_lock (&self->lock);
-  self->has_own_unheard |= !job->is_for_report;
-  is_first = self->n_unheard++ == 0;
-  g_clear_error (&self->unheard_cause);
-  self->unheard_cause = g_steal_pointer (&error);
-  pause_us = self->quiet_until_us - g_get_monotonic_time ();
-  g_mutex_unlock (&self->lock);
-  if (pause_us <= 0)
-    log_unheard (self);
-  else if (is_first)
-    {
-      g_autoptr (GSource) timer = g_timeout_source_new ((guint) (pause_us / 1000));
-
-      /* The task keeps the client alive until then. */
-      g_task_set_task_data (G_TASK (result), self, NULL);
-      g_task_attach_source (G_TASK (result), timer, on_report_due);
-    }
+  if (job->failure != NULL && !g_error_matches (job->failure, G_IO_ERROR, G_IO_ERROR_CANCELLED))
+    report_unheard (self, job);
 }
 
 /* --- Exit ----------------------------------------------------------------------------------- */
@@ -557,18 +605,20 @@ finish_publishes (Lane *lane, gint64 start_us, Losses *losses)
       give_up (at->data, losses);
 }
 
-/* After a fork(), the parent reports the failures that the child has inherited. */
+/* A failure whose callback has run gets only a message, as it would if its task were freed.
+ * Precondition: `failed_lock` is held. */
 static void
 give_up_failed (HwLanes *self, Losses *losses)
 {
-  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->failed_lock);
-
   for (GList *at = self->failed.head; at != NULL; at = at->next)
     {
       Job *job = at->data;
 
-      if (!job->is_given_up && job->generation == hw_process_get_generation () &&
-          !g_cancellable_is_cancelled (g_task_get_cancellable (job->task)))
+      if (!needs_report (job))
+        continue;
+      if (g_task_get_completed (job->task))
+        count_unheard (self, job);
+      else
         give_up (job, losses);
     }
 }
@@ -591,6 +641,7 @@ finish_at_exit (gpointer data, gint64 start_us)
       hw_pump_unlock (lane->pump);
     }
   g_clear_pointer (&locker, g_mutex_locker_free);
+  locker = g_mutex_locker_new (&self->failed_lock);
   give_up_failed (self, &losses);
   if (losses.count > 0)
     hw_report_failure (
@@ -605,8 +656,10 @@ finish_at_exit (gpointer data, gint64 start_us)
 void
 hw_lanes_clear (HwLanes *self)
 {
-  log_unheard (self);
   hw_exit_remove_hook (self);
+  g_mutex_lock (&self->failed_lock);
+  log_unheard (self);
+  g_mutex_unlock (&self->failed_lock);
   g_clear_pointer (&self->buses, g_hash_table_unref);
   g_mutex_clear (&self->failed_lock);
   g_mutex_clear (&self->lock);
@@ -659,4 +712,11 @@ hw_lanes_run_async (HwLanes *self,
   hw_pump_enter (lane->pump);
   add_job (lane, job, cancellable);
   leave_lane (self, lane);
+}
+
+GVariant *
+hw_lanes_finish (GTask *task, GError **error)
+{
+  drop_failure (g_task_get_task_data (task));
+  return g_task_propagate_pointer (task, error);
 }

@@ -21,16 +21,17 @@ typedef struct
   GSList *lanes;     /* owned */
   GHashTable *buses; /* owned, nullable: the names that publishes have used */
 
-  /* Failed publishes without a callback that have not been logged yet. */
+  /* Guards the members below. It is not `lock`, because they are also used in a pump, which is
+   * locked after `lock`. */
+  GMutex failed_lock;
+  /* The asynchronous publishes that have failed, and whose results have not been asked for yet. */
+  GQueue failed; /* the elements are borrowed */
+
+  /* The failures that nobody will ask for, and that have not been logged yet. */
   guint n_unheard;
   GError *unheard_cause;    /* owned, nullable */
   gboolean has_own_unheard; /* not all of them were published for a report; see report.h */
   gint64 quiet_until_us;
-
-  /* The asynchronous publishes that have failed, and whose callbacks have not run yet. They have a
-   * lock of their own because they are added in a pump, which is locked after `lock`. */
-  GMutex failed_lock;
-  GQueue failed; /* the elements are borrowed */
 } HwLanes;
 
 /* @call: (transfer full). Returns: (transfer full): its result. */
@@ -41,6 +42,9 @@ void hw_lanes_run_async (HwLanes *self,
                          GCancellable *cancellable,
                          GAsyncReadyCallback callback,
                          gpointer user_data);
+/* Returns: (transfer full): the result in @task. The failure of a publish is logged if this function
+ * is never called for it. */
+GVariant *hw_lanes_finish (GTask *task, GError **error);
 /* Takes idle lanes out of the application's contexts, and frees them once the link is closed. */
 void hw_lanes_tidy (HwLanes *self);
 /* Precondition: the link is closed, and no call is left. */

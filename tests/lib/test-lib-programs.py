@@ -9,6 +9,7 @@ import http.client
 import http.server
 import itertools
 import json
+import re
 import signal
 import socket
 import subprocess
@@ -76,6 +77,9 @@ class Programs(Case):
         return self.script(
             f"""
             import ctypes
+            def finish_and_exit(client, result):
+                try: client.publish_events_finish(result)
+                except GLib.Error: ctypes.CDLL(None).exit(0)
             cancellable = Gio.Cancellable()
             client.publish_async('b', 'a..b', 1, {arguments})
             try: client.publish('no bus', 't', 1)
@@ -99,12 +103,103 @@ class Programs(Case):
 
     def test_exit_reports_no_failure_that_was_heard_or_cancelled(self):
         for program in (
-            self.fail_during_a_call(
-                "None, lambda *_: ctypes.CDLL(None).exit(0)", "GLib.MainLoop().run()"
-            ),
+            self.fail_during_a_call("None, finish_and_exit", "GLib.MainLoop().run()"),
             self.fail_during_a_call("cancellable, print", "cancellable.cancel()"),
         ):
             self.assertEqual((program.wait_exit(), program.err), (0, []))
+
+    def counts_of_failures(self, program):
+        pattern = r"(\d+) of the asynchronous publishes have failed"
+        return [int(count) for count in re.findall(pattern, "\n".join(program.err))]
+
+    def test_asyncio_logs_the_failures_that_nobody_awaits_while_it_runs(self):
+        program = self.script(
+            """
+            async def main():
+                for n in range(50): client.publish_async('b', 'a..b', n)
+                client.publish_async('b', 't', 1)
+                await asyncio.to_thread(input)
+            asyncio.run(main())"""
+        )
+        self.wait(lambda: self.counts_of_failures(program) == [1] and self.last_id("b") == 1)
+        self.wait(lambda: self.counts_of_failures(program) == [1, 49])
+        self.proceed(program)
+        self.assertEqual((program.wait_exit(), self.counts_of_failures(program)), (0, [1, 49]))
+
+    def test_asyncio_logs_no_failure_that_is_awaited_or_cancelled(self):
+        program = self.script(
+            """
+            async def main():
+                cancellable = Gio.Cancellable()
+                cancellable.cancel()
+                client.publish_async('b', 't', 1, cancellable)
+                client.publish_async('b', 't', 1).close()
+                client.describe_bus_async('missing')
+                late = client.publish_async('b', 'late..', 1)
+                for call in client.publish_async('b', 'prompt..', 1), late:
+                    try: await call
+                    except Headway.Error: print('failed')
+            asyncio.run(main())"""
+        )
+        self.assertEqual((self.output(program), program.err), (["failed", "failed"], []))
+
+    def test_each_process_logs_the_failures_that_it_has_kept_without_awaiting_them(self):
+        for end, counts in (
+            ("", [3]),
+            ("raise KeyboardInterrupt", [3]),
+            ("Headway.Client.prepare_exit(); os._exit(0)", [3]),
+            ("os.wait() if os.fork() else client.close()", [3]),
+            ("child.start(); child.join()", [3, 3]),
+        ):
+            program = self.script(
+                f"""
+                import multiprocessing, warnings
+                warnings.simplefilter('ignore', DeprecationWarning)  # about fork() with threads
+                kept = []
+                async def main():
+                    own = Headway.Client(uri=client.uri)
+                    kept.extend(own.publish_async('b', 'a..b', n) for n in range(3))
+                    await own.publish_async('b', 't', 1)
+                child = multiprocessing.get_context('fork').Process(target=lambda: asyncio.run(main()))
+                asyncio.run(main())
+                {end}"""
+            )
+            program.wait_exit()
+            self.assertEqual(self.counts_of_failures(program), counts, (end, program.err))
+
+    def test_a_failure_is_logged_once_if_the_callback_does_not_ask_for_it(self):
+        for callback in "None", "lambda *_: None", "lambda *call: kept.append(call)":
+            program = self.fail_during_a_call(
+                f"None, {callback}",
+                "kept = []; loop = GLib.MainLoop(); GLib.idle_add(loop.quit); loop.run()",
+            )
+            self.assertEqual((program.wait_exit(), self.counts_of_failures(program)), (0, [1]))
+            self.assertNotIn("WARNING", "".join(program.err))
+
+    def test_a_daemon_logs_the_failure_that_its_parent_has_left_to_it(self):
+        program = self.fail_during_a_call(
+            "None, None",
+            "os.fork() and os.wait() and os._exit(0); "
+            "loop = GLib.MainLoop(); GLib.idle_add(loop.quit); loop.run()",
+        )
+        self.assertEqual((program.wait_exit(), self.counts_of_failures(program)), (0, [1]))
+
+    def test_a_pending_message_does_not_keep_a_client_alive_after_its_loop(self):
+        program = self.script(
+            """
+            import gc
+            async def main():
+                own = Headway.Client(uri=client.uri)
+                for n in range(3): own.publish_async('b', 'a..b', n)
+                await own.publish_async('b', 't', 1)
+                return own.weak_ref()
+            reference = asyncio.run(main())
+            while reference() is not None: gc.collect()
+            input()"""
+        )
+        self.wait(lambda: self.counts_of_failures(program) == [1, 2])
+        self.proceed(program)
+        self.assertEqual((program.wait_exit(), self.counts_of_failures(program)), (0, [1, 2]))
 
     def test_ctrl_c_and_multiprocessing_complete_asynchronous_publishes(self):
         program = self.script(
