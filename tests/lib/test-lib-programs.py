@@ -201,6 +201,18 @@ class Programs(Case):
         self.proceed(program)
         self.assertEqual((program.wait_exit(), self.counts_of_failures(program)), (0, [1, 2]))
 
+    def test_a_coroutine_that_is_still_waiting_at_exit_causes_no_traceback(self):
+        program = self.script(
+            """
+            async def publish(): await client.publish_async('b', 't', 1)
+            waiting = publish()
+            async def main():
+                waiting.send(None)
+                await publish()
+            asyncio.run(main())"""
+        )
+        self.assertEqual((self.output(program), program.err, self.last_id("b")), ([], [], 2))
+
     def test_ctrl_c_and_multiprocessing_complete_asynchronous_publishes(self):
         program = self.script(
             """

@@ -294,11 +294,13 @@ class _Operation(collections.abc.Coroutine[Any, Any, Any]):
         raise error if value is None else value
 
     def close(self) -> None:
-        self.call.cancellable.cancel()
         self.bridge.forget(self)
         abandon, self.abandon = self.abandon, None
-        if abandon:
-            abandon()
+        # Python closes the remaining coroutines while it shuts down, when PyGObject can no longer prepare a first call.
+        with contextlib.suppress(ImportError):
+            self.call.cancellable.cancel()
+            if abandon:
+                abandon()
 
     def __next__(self) -> Any:
         return self.send(None)
