@@ -58,6 +58,7 @@ typedef struct
   GSource *waiver;        /* owned, nullable: see on_waive() */
   GError *failure;        /* owned; set while `link` is in the `failed` of `lanes` */
   int generation;         /* of the process in which it has failed; see process.h */
+  int has_called_back;    /* atomic: the callback for `failure` has begun to run */
 } Job;
 
 /* The publishes that an exit reports. */
@@ -122,17 +123,29 @@ pass_turn (HwCall *call, gpointer user_data)
   start_job (job->lane->jobs.head->data);
 }
 
+static gboolean
+on_callback_due (gpointer task)
+{
+  Job *job = g_task_get_task_data (task);
+
+  g_atomic_int_set (&job->has_called_back, TRUE);
+  return G_SOURCE_REMOVE;
+}
+
 /* Keeps a failure until the application asks for it. If it never does, the failure is reported when
- * the task is freed or the program exits. */
+ * the task is freed or the program exits. The source has the priority of the callback and is
+ * attached first. So it runs just before the callback, which may itself end the program. */
 static void
 keep_failure (Job *job)
 {
+  g_autoptr (GSource) idle = g_idle_source_new ();
   g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&job->lanes->failed_lock);
 
   job->failure = g_error_copy (job->call->error);
   job->generation = hw_process_get_generation ();
   g_queue_push_tail_link (&job->lanes->failed, &job->link);
   g_object_weak_ref (G_OBJECT (job->task), on_task_freed, job);
+  g_task_attach_source (job->task, idle, on_callback_due);
 }
 
 /* Runs in the pump, so GTask leaves the callback to the application's context. */
@@ -270,7 +283,7 @@ forget_inherited (HwLanes *self)
   for (GSList *at = self->lanes; at != NULL; at = at->next)
     hw_pump_detach (((Lane *) at->data)->pump);
   g_clear_slist (&self->lanes, NULL);
-  self->n_unheard = 0;
+  self->n_unheard = 0; /* needs no `failed_lock`, because this process has made no call yet */
 }
 
 static gboolean
@@ -553,7 +566,8 @@ on_unheard (GObject *client, GAsyncResult *result, gpointer user_data)
   Job *job = g_task_get_task_data (G_TASK (result));
   g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->failed_lock);
 
-  if (job->failure != NULL && !g_error_matches (job->failure, G_IO_ERROR, G_IO_ERROR_CANCELLED))
+  if (job->failure != NULL && !job->is_given_up &&
+      !g_error_matches (job->failure, G_IO_ERROR, G_IO_ERROR_CANCELLED))
     report_unheard (self, job);
 }
 
@@ -616,7 +630,7 @@ give_up_failed (HwLanes *self, Losses *losses)
 
       if (!needs_report (job))
         continue;
-      if (g_task_get_completed (job->task))
+      if (g_atomic_int_get (&job->has_called_back))
         count_unheard (self, job);
       else
         give_up (job, losses);

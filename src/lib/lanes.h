@@ -42,8 +42,8 @@ void hw_lanes_run_async (HwLanes *self,
                          GCancellable *cancellable,
                          GAsyncReadyCallback callback,
                          gpointer user_data);
-/* Returns: (transfer full): the result in @task. The failure of a publish is logged if this function
- * is never called for it. */
+/* Returns: (transfer full): the result in @task. The failure of a publish is logged if this
+ * function is never called for it, unless the application has cancelled the publish. */
 GVariant *hw_lanes_finish (GTask *task, GError **error);
 /* Takes idle lanes out of the application's contexts, and frees them once the link is closed. */
 void hw_lanes_tidy (HwLanes *self);

@@ -93,6 +93,11 @@ class Programs(Case):
             self.fail_during_a_call("None, print"),
             self.fail_during_a_call(
                 "None, None",
+                "Headway.Client.prepare_exit(); loop = GLib.MainLoop(); GLib.idle_add(loop.quit); "
+                "loop.run()",
+            ),
+            self.fail_during_a_call(
+                "None, None",
                 "client.close(); os.wait() if os.fork() else client.publish_async('b', 't', 1, "
                 "cancellable.cancel() or cancellable, None)",
             ),
@@ -168,7 +173,12 @@ class Programs(Case):
             self.assertEqual(self.counts_of_failures(program), counts, (end, program.err))
 
     def test_a_failure_is_logged_once_if_the_callback_does_not_ask_for_it(self):
-        for callback in "None", "lambda *_: None", "lambda *call: kept.append(call)":
+        for callback in (
+            "None",
+            "lambda *_: None",
+            "lambda *call: kept.append(call)",
+            "lambda *_: ctypes.CDLL(None).exit(0)",
+        ):
             program = self.fail_during_a_call(
                 f"None, {callback}",
                 "kept = []; loop = GLib.MainLoop(); GLib.idle_add(loop.quit); loop.run()",

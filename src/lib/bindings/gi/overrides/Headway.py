@@ -296,11 +296,12 @@ class _Operation(collections.abc.Coroutine[Any, Any, Any]):
     def close(self) -> None:
         self.bridge.forget(self)
         abandon, self.abandon = self.abandon, None
-        # Python closes the remaining coroutines while it shuts down, when PyGObject can no longer prepare a first call.
-        with contextlib.suppress(ImportError):
+        try:
             self.call.cancellable.cancel()
             if abandon:
                 abandon()
+        except ImportError:
+            pass  # Python closes the remaining coroutines while it shuts down, when PyGObject can no longer prepare a first call.
 
     def __next__(self) -> Any:
         return self.send(None)
