@@ -3,7 +3,6 @@
 
 #include "lib/lanes.h"
 
-#include "lib/client.h"
 #include "lib/exit.h"
 #include "lib/guards.h"
 #include "lib/process.h"
@@ -68,6 +67,12 @@ typedef struct
   gboolean has_own; /* not all of them were published for a report; see report.h */
   GError *cause;    /* owned, nullable: the failure of the first one that has failed */
 } Losses;
+
+typedef struct
+{
+  GWeakRef client;
+  HwLanes *lanes; /* borrowed: a part of `client`, so valid only while that exists */
+} LanesRef;
 
 /* --- Jobs ----------------------------------------------------------------------------------- */
 
@@ -483,24 +488,27 @@ count_unheard (HwLanes *self, Job *job)
 }
 
 static gboolean
-on_report_due (gpointer reference)
+on_report_due (gpointer data)
 {
-  g_autoptr (HeadwayClient) client = g_weak_ref_get (reference);
+  LanesRef *ref = data;
+  g_autoptr (GObject) client = g_weak_ref_get (&ref->client);
 
   if (client != NULL)
     {
-      g_mutex_lock (&hw_lanes_of (client)->failed_lock);
-      log_unheard (hw_lanes_of (client));
-      g_mutex_unlock (&hw_lanes_of (client)->failed_lock);
+      g_mutex_lock (&ref->lanes->failed_lock);
+      log_unheard (ref->lanes);
+      g_mutex_unlock (&ref->lanes->failed_lock);
     }
   return G_SOURCE_REMOVE;
 }
 
 static void
-free_weak_ref (gpointer reference)
+free_lanes_ref (gpointer data)
 {
-  g_weak_ref_clear (reference);
-  g_free (reference);
+  LanesRef *ref = data;
+
+  g_weak_ref_clear (&ref->client);
+  g_free (ref);
 }
 
 /* Logs the failure of @job now, or counts it for the next message. The timer does not keep the
@@ -516,10 +524,11 @@ report_unheard (HwLanes *self, Job *job)
   else if (self->n_unheard == 1)
     {
       g_autoptr (GSource) timer = g_timeout_source_new ((guint) (pause_us / 1000));
-      GWeakRef *reference = g_new0 (GWeakRef, 1);
+      LanesRef *ref = g_new0 (LanesRef, 1);
 
-      g_weak_ref_init (reference, self->client);
-      g_source_set_callback (timer, on_report_due, reference, free_weak_ref);
+      ref->lanes = self;
+      g_weak_ref_init (&ref->client, self->client);
+      g_source_set_callback (timer, on_report_due, ref, free_lanes_ref);
       g_source_attach (timer, g_task_get_context (job->task));
     }
 }
