@@ -57,7 +57,6 @@ typedef struct
   GSource *waiver;        /* owned, nullable: see on_waive() */
   GError *failure;        /* owned; set while `link` is in the `failed` of `lanes` */
   int generation;         /* of the process in which it has failed; see process.h */
-  int has_called_back;    /* atomic: the callback for `failure` has begun to run */
 } Job;
 
 /* The publishes that an exit reports. */
@@ -128,29 +127,17 @@ pass_turn (HwCall *call, gpointer user_data)
   start_job (job->lane->jobs.head->data);
 }
 
-static gboolean
-on_callback_due (gpointer task)
-{
-  Job *job = g_task_get_task_data (task);
-
-  g_atomic_int_set (&job->has_called_back, TRUE);
-  return G_SOURCE_REMOVE;
-}
-
 /* Keeps a failure until the application asks for it. If it never does, the failure is reported when
- * the task is freed or the program exits. The source has the priority of the callback and is
- * attached first. So it runs just before the callback, which may itself end the program. */
+ * the task is freed or the program exits. */
 static void
 keep_failure (Job *job)
 {
-  g_autoptr (GSource) idle = g_idle_source_new ();
   g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&job->lanes->failed_lock);
 
   job->failure = g_error_copy (job->call->error);
   job->generation = hw_process_get_generation ();
   g_queue_push_tail_link (&job->lanes->failed, &job->link);
   g_object_weak_ref (G_OBJECT (job->task), on_task_freed, job);
-  g_task_attach_source (job->task, idle, on_callback_due);
 }
 
 /* Runs in the pump, so GTask leaves the callback to the application's context. */
@@ -628,22 +615,15 @@ finish_publishes (Lane *lane, gint64 start_us, Losses *losses)
       give_up (at->data, losses);
 }
 
-/* A failure whose callback has run gets only a message, as it would if its task were freed.
- * Precondition: `failed_lock` is held. */
+/* The failures from before the exit get the same message as if their tasks had been freed. */
 static void
-give_up_failed (HwLanes *self, Losses *losses)
+count_earlier_failures (HwLanes *self)
 {
-  for (GList *at = self->failed.head; at != NULL; at = at->next)
-    {
-      Job *job = at->data;
+  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->failed_lock);
 
-      if (!needs_report (job))
-        continue;
-      if (g_atomic_int_get (&job->has_called_back))
-        count_unheard (self, job);
-      else
-        give_up (job, losses);
-    }
+  for (GList *at = self->failed.head; at != NULL; at = at->next)
+    if (needs_report (at->data))
+      count_unheard (self, at->data);
 }
 
 /* A thread that is blocked in a call has locked its lane, and runs the calls in it. */
@@ -652,8 +632,9 @@ finish_at_exit (gpointer data, gint64 start_us)
 {
   HwLanes *self = data;
   Losses losses = { 0 };
-  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->lock);
 
+  count_earlier_failures (self);
+  g_mutex_lock (&self->lock);
   for (GSList *at = self->lanes; at != NULL; at = at->next)
     {
       Lane *lane = at->data;
@@ -663,9 +644,12 @@ finish_at_exit (gpointer data, gint64 start_us)
       finish_publishes (lane, start_us, &losses);
       hw_pump_unlock (lane->pump);
     }
-  g_clear_pointer (&locker, g_mutex_locker_free);
-  locker = g_mutex_locker_new (&self->failed_lock);
-  give_up_failed (self, &losses);
+  g_mutex_unlock (&self->lock);
+
+  g_mutex_lock (&self->failed_lock);
+  for (GList *at = self->failed.head; at != NULL; at = at->next)
+    if (needs_report (at->data))
+      give_up (at->data, &losses);
   if (losses.count > 0)
     hw_report_failure (
       !losses.has_own, G_LOG_LEVEL_WARNING,
@@ -674,6 +658,7 @@ finish_at_exit (gpointer data, gint64 start_us)
       losses.count, losses.cause != NULL ? losses.cause->message : hw_exit_describe_timeout ());
   g_clear_error (&losses.cause);
   log_unheard (self);
+  g_mutex_unlock (&self->failed_lock);
 }
 
 void

@@ -88,6 +88,7 @@ class Programs(Case):
         )
 
     def test_exit_reports_a_failure_whose_callback_has_not_run(self):
+        self.env["G_DEBUG"] = "fatal-warnings"
         for program in (
             self.fail_during_a_call("None, None"),
             self.fail_during_a_call("None, print"),
