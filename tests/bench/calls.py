@@ -20,13 +20,16 @@ import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from gi.repository import Gio, GLib
+from gi.repository import GLib
 
 from contenders import Failed, Missing, pinned, tool
 from defaults import processor_seconds
 from durable import Durable
 from library_jobs import HERE, find_library
 from timed import Numbers, Scale
+
+sys.path.append(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+from support.dbus_client import connect  # noqa: E402
 
 PATIENCE = 120
 WARMING = 10
@@ -124,14 +127,11 @@ class Run:
 
 def wait_behind_flood(server: Callable[[], Any], scale: Scale) -> Numbers:
     """The longest wait of a publish to another bus, while a loop awaits no replies."""
-    flags = Gio.DBusConnectionFlags
     quiet = "org.headway.Headway1", "/org/headway/Headway1", "org.headway.Headway1.Manager"
     arguments = GLib.Variant("(sss)", ("quiet", "t", "1"))
     waits = []
     with server() as running, start_client(running, "publish", "unawaited", 0) as flooder:
-        connection = Gio.DBusConnection.new_for_address_sync(
-            running.address, flags.AUTHENTICATION_CLIENT | flags.MESSAGE_BUS_CONNECTION, None, None
-        )
+        connection = connect(running.address)
         connection.call_sync(*quiet, "Publish", arguments, None, 0, -1, None)
         deliver(flooder, [], WARMING)
         assert flooder.stdin is not None

@@ -14,7 +14,10 @@ import sys
 import time
 
 import gi
-from gi.repository import Gio, GLib
+from gi.repository import GLib
+
+sys.path.append(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+from support.dbus_client import connect  # noqa: E402
 
 way, address, count = sys.argv[1], sys.argv[2], int(sys.argv[3])
 token = os.environ["HEADWAY_TOKEN"]
@@ -73,11 +76,7 @@ def plain_dbus():
         )
         return [(receipt, json.loads(event[5])) for receipt, _, event in reply.unpack()[0]]
 
-    flags = (
-        Gio.DBusConnectionFlags.AUTHENTICATION_CLIENT
-        | Gio.DBusConnectionFlags.MESSAGE_BUS_CONNECTION
-    )
-    connection = Gio.DBusConnection.new_for_address_sync(address, flags, None, None)
+    connection = connect(address)
     return plain(take)
 
 
