@@ -224,7 +224,22 @@ class Library(Blocking):
         loop.run()
 
 
-FLAVORS = {"library": Library, "blocking": Blocking, "asyncio": Asyncio}
+class LibraryUnderAsyncio(Library):
+    def feed(self, lines, flushes=False, is_last=True, logs=False):
+        async def run():
+            hand_over = self.install_log_handler() if logs else self.hand_over
+            while line := await asyncio.to_thread(next, lines, None):
+                hand_over(line)
+
+        asyncio.run(run())
+
+
+FLAVORS = {
+    "library": Library,
+    "library-asyncio": LibraryUnderAsyncio,
+    "blocking": Blocking,
+    "asyncio": Asyncio,
+}
 
 
 def live(flavor, method, life, *target):

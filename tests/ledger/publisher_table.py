@@ -65,6 +65,7 @@ WAYS = {
     **over_both("library-publish", run_python, "library publish", (*CALLS, "fork")),
     **over_both("library-async", run_python, "library publish_async", UNFLUSHED),
     **over_both("library-unheard", run_python, "library publish_unheard", UNFLUSHED),
+    **over_both("library-unawaited", run_python, "library-asyncio publish_unheard", UNFLUSHED),
     **over_both("library-send", run_python, "library send", FORKED, **STREAM),
     **over_both("library-send-async", run_python, "library send_async", UNFORKED, **STREAM),
     "python-many": Way(run_python, "blocking publish_many"),
