@@ -1,13 +1,16 @@
 -- SPDX-License-Identifier: LGPL-2.1-or-later
--- Publishing from SQL. An application only inserts rows and locks no bus, so its open transactions hold
--- up nobody. The leader publishes a row in the transaction that deletes it (decision 214).
+-- The inbox, through which applications publish from SQL and leaders send the reports about jobs to
+-- other buses. An application only inserts rows and locks no bus, so its open transactions hold up
+-- nobody. The leader publishes a row in the transaction that deletes it (decision 214).
 --
--- Some functions repeat the planner settings of headwayd, for the sessions of applications and of earlier versions.
+-- Some functions set the planner options that tables.sql describes, because the sessions of applications
+-- and of earlier versions of headwayd do not.
 
--- Returns about the bytes that the waiting rows of `who` take with one more of `size`, or NULL if that is
--- too much. Each row has that number, so they are only counted when it reaches keep-bytes. That misses
--- concurrent transactions, and reading the inbox would make serializable ones fail. For both,
--- count_inbox() fills the table full_inbox.
+-- Estimates the bytes that the waiting rows of `who` would take with one more row of `size`, or returns
+-- NULL if that is too much. Each row stores a running total in `used`, so the rows are summed only when
+-- that total would exceed keep-bytes. The total misses concurrent transactions, and is not read in
+-- serializable ones, which reading the inbox would make fail. count_inbox() covers both cases by filling
+-- the table full_inbox.
 CREATE OR REPLACE FUNCTION headway.measure_inbox(b headway.bus, who text, size bigint)
 RETURNS bigint STABLE SET enable_seqscan = off SET enable_sort = off SET jit = off LANGUAGE plpgsql AS $$
 DECLARE
@@ -31,10 +34,12 @@ BEGIN
   RETURN bytes + size;
 END $$;
 
+-- Returns the bytes that a row is charged, with a fixed amount for its other columns.
 CREATE OR REPLACE FUNCTION headway.measure_row(topic text, data text) RETURNS bigint IMMUTABLE LANGUAGE sql AS $$
   SELECT 256 + octet_length(topic) + octet_length(data)
 $$;
 
+-- Checks the caller's permission, the arguments and the quota, and inserts an event into the inbox.
 CREATE OR REPLACE FUNCTION headway.publish_with_priority(bus text, topic text, data jsonb, priority numeric, type text DEFAULT 'message',
                                                          principal text DEFAULT NULL, at timestamptz DEFAULT NULL)
 RETURNS void SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off LANGUAGE plpgsql AS $$
@@ -87,7 +92,7 @@ BEGIN
     RAISE invalid_parameter_value USING MESSAGE = format('the time %s is in early 1970', at),
       HINT = 'A number of seconds was probably taken for milliseconds.';
   END IF;
-  -- With the collation of a name, the index on the role would not serve.
+  -- session_user has the type `name`, whose collation does not match the index on `role`.
   bytes := headway.measure_inbox(b, session_user::text COLLATE "default", headway.measure_row(topic, json));
   IF bytes IS NULL THEN
     RAISE program_limit_exceeded USING
@@ -102,7 +107,8 @@ BEGIN
   END IF;
 END $$;
 
--- A further parameter with a default would make the calls of this function ambiguous.
+-- The priority has a function of its own, because an overload with a further optional parameter would
+-- make the calls of this one ambiguous.
 CREATE OR REPLACE FUNCTION headway.publish(bus text, topic text, data jsonb, type text DEFAULT 'message',
                                            principal text DEFAULT NULL, at timestamptz DEFAULT NULL)
 RETURNS void SECURITY DEFINER SET search_path = pg_catalog, pg_temp LANGUAGE plpgsql AS $$
@@ -146,15 +152,17 @@ BEGIN
   RETURN source IN (WITH RECURSIVE reached(name) AS (
     SELECT target
     UNION
-    -- The patterns of a group could look like the option, but they come first.
+    -- This matches the last 'report-to', because the patterns of a group come earlier and could contain
+    -- that text.
     SELECT substring(r.text FROM '^.*''report-to'': <''([^'']+)''>') FROM reached,
       LATERAL (SELECT number FROM headway.bus WHERE name = reached.name AND state = 'open' ORDER BY era DESC LIMIT 1) b,
       LATERAL (SELECT text FROM headway.record WHERE bus = b.number AND strpos(name, ' ') = 0) r)
     SELECT name FROM reached WHERE name IS NOT NULL);
 END $$;
 
--- `reports` has a list of [PRINCIPAL, TOPIC, TYPE, DATA] for each bus, which may be empty. The answer
--- says whether each bus takes more.
+-- Inserts the reports about the jobs of `source` into the inboxes of their target buses. `reports` has a
+-- list of [PRINCIPAL, TOPIC, TYPE, DATA] for each bus, which may be empty. The answer says whether each
+-- bus takes more.
 --   target   `number` is 0 if it does, 1 if its inbox is full, and 2 if it is missing; `text` is its name.
 --            With `id` 1, it counts as missing because its own reports lead back.
 CREATE OR REPLACE FUNCTION headway.put_reports(source text, reports jsonb) RETURNS SETOF headway.answer LANGUAGE plpgsql AS $$
@@ -167,7 +175,7 @@ BEGIN
   FOR target IN SELECT * FROM jsonb_each(reports) LOOP
     SELECT * INTO b FROM headway.bus WHERE name = target.key AND state <> 'closed' ORDER BY era DESC LIMIT 1;
     IF NOT FOUND THEN
-      -- Without the addition, the primary key would have this order.
+      -- `+ 0` keeps the planner from scanning the primary key instead of the index on `name`.
       SELECT * INTO b FROM headway.bus WHERE name = target.key ORDER BY number + 0 DESC LIMIT 1;
     END IF;
     is_cycle := headway.reports_to(target.key, source);
@@ -229,7 +237,8 @@ BEGIN
     INSERT INTO headway.inbox_count AS o SELECT c.* ON CONFLICT (bus, role)
     DO UPDATE SET total = c.total, after = c.after, partial = c.partial WHERE o <> c;
   END IF;
-  -- The second case spares each refused call of measure_inbox() a count of its own.
+  -- An inbox that is nearly full is marked too, or measure_inbox() would sum its rows for each refused
+  -- publish.
   IF c.total[2] > keep OR (c.total[2] > keep - keep / 8 AND keep - keep / 64 < (
       SELECT used FROM headway.inbox WHERE (bus, role) <= (b.number, who) ORDER BY bus DESC, role DESC, number DESC LIMIT 1)) THEN
     INSERT INTO headway.full_inbox VALUES (b.number, who) ON CONFLICT DO NOTHING;
@@ -277,8 +286,8 @@ BEGIN
     headway.say('inbox', n.waiting, n.refused, o.name) a WHERE n.waiting IS NOT NULL;
 END $$;
 
--- The first ready row of a principal whose topic is not `skipped`. That is found without passing the
--- skipped rows, unless the principal has too many topics.
+-- Returns the first ready row of a principal whose topic is not `skipped`. It reads one row for each
+-- topic. If the principal has 2048 topics or more, it scans the rows of the principal instead.
 CREATE OR REPLACE FUNCTION headway.find_passing_row(log bigint, who text, skipped jsonb) RETURNS headway.inbox
 STABLE LANGUAGE plpgsql AS $$
 DECLARE
@@ -298,9 +307,10 @@ BEGIN
           AND NOT skipped ? (who || ' ' || topic) ORDER BY due, number LIMIT 1);
 END $$;
 
--- The first rows of each principal from `start` on: those that are `ready`, or else those that are not
--- due yet. Rows are only ever selected by their presence, so a transaction that commits late is not
--- skipped. `skipped` has the keys "PRINCIPAL TOPIC" of rows that wait for room, and "PRINCIPAL " too.
+-- Returns the first rows of each principal from `start` on: those that are `ready`, or else those that
+-- are not due yet. No cursor over the row numbers is kept, so a row whose transaction commits late is
+-- still found. `skipped` has a key "PRINCIPAL TOPIC" for each topic whose rows the bus has no room for
+-- yet, and a key "PRINCIPAL " for each principal that has such a topic.
 --   kind     id       number         text                          envelopes                  facts
 --   row      number   bytes of data  PRINCIPAL TYPE TOPIC          data, unless it is larger  role; unless ready, "AT ROLE"
 --                                                                                        then a NUL, and "TRANSACTION PRIORITY"
@@ -334,7 +344,8 @@ BEGIN
       RETURN NEXT headway.say('more', 0, 0, who);
       EXIT;
     ELSIF ready AND r.due = '-infinity' THEN
-      -- A call of publish() that has waited for the migration to 0.4 marks a row without a time like this.
+      -- An old publish() that has waited for the migration to 0.4 still writes '-infinity' for a row
+      -- that is not scheduled.
       UPDATE headway.inbox SET due = 'infinity'
       WHERE ctid = (SELECT ctid FROM headway.inbox WHERE number BETWEEN r.number AND r.number ORDER BY number);
       CONTINUE;
@@ -357,14 +368,16 @@ BEGIN
                    CASE WHEN octet_length(r.data) <= data_max THEN convert_to(r.data, 'UTF8') END,
                    convert_to(concat(CASE WHEN NOT ready THEN ceil(extract(epoch FROM r.due) * 1000) || ' ' END, r.role),
                               'UTF8') || decode('00', 'hex')
-                   -- A row from a dump has the transaction of another server, which can seem to be yet to come.
+                   -- A row from a dump may have a transaction id in the future of this server. It gets
+                   -- 3, the lowest normal id.
                    || concat(CASE WHEN r.xact < horizon THEN r.xact ELSE '3' END, ' ', r.priority)::bytea)::headway.answer;
       room := room - 2048 - octet_length(r.data);
       EXIT WHEN room <= 0;
     END LOOP;
     CLOSE rows;
     room := room - 512;
-    -- No name of a principal comes between these two.
+    -- This moves on to the next principal, because a space sorts before every character that a name may
+    -- have.
     who := who || ' ';
   END LOOP;
   IF room < 2097152 THEN
@@ -378,8 +391,9 @@ RETURNS SETOF headway.answer LANGUAGE sql AS $$
   SELECT * FROM headway.fetch_inbox(bus_name, epoch, start, data_max, true, '{}')
 $$;
 
--- Sets aside a batch of the rows of closed buses, or deletes a batch of those that were set aside a week
--- ago, or before a further keep-bytes of their role. Returns whether there were any.
+-- Sets aside a batch of the rows of closed buses, or deletes a batch of rows that are set aside: those
+-- that have been for a week, or the oldest of a role that has more than keep-bytes of them. Returns
+-- whether there were any.
 CREATE OR REPLACE FUNCTION headway.sweep_inbox() RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
   c record;

@@ -2,7 +2,8 @@
 -- One machine runs the groups and the schedule of a bus. These functions elect it, fence and store its
 -- writes, and carry the requests of the other machines (decisions 210 to 213).
 
--- A connection holds a lock for its session, which tells at once that it has ended, also behind a pooler.
+-- A connection holds an advisory lock for its session. The lock is free as soon as the connection has
+-- ended, which shows its end at once, also behind a connection pooler.
 CREATE OR REPLACE FUNCTION headway.is_connected(s headway.session) RETURNS boolean LANGUAGE sql AS $$
   SELECT (s).pid = pg_backend_pid() OR NOT pg_try_advisory_xact_lock_shared(hashtextextended((s).id, 0))
 $$;
@@ -16,7 +17,8 @@ BEGIN
   RETURN ARRAY(SELECT id FROM headway.session s WHERE headway.is_alive(s) ORDER BY expires);
 END $$;
 
--- A frozen machine may hold the lock of a bus, so its server process is terminated.
+-- Removes the session `former` and those that are no longer alive. A frozen machine may hold the lock of
+-- a bus, so its server process is terminated.
 CREATE OR REPLACE FUNCTION headway.end_sessions(former text) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
   s headway.session;
@@ -36,11 +38,12 @@ BEGIN
   END IF;
 END $$;
 
--- `former` is the previous session of that headwayd, whose buses thereby lose their leader.
+-- Registers a session. `former` is the previous session of that headwayd, whose buses thereby lose their
+-- leader.
 CREATE OR REPLACE FUNCTION headway.begin_session(session text, node text, former text)
 RETURNS SETOF headway.answer LANGUAGE plpgsql AS $$
 BEGIN
-  -- The server warns if the process ends between the look and the signal.
+  -- The server warns if a process ends after end_sessions() has found it and before it is signalled.
   PERFORM set_config('client_min_messages', 'error', true);
   PERFORM headway.end_sessions(former);
   PERFORM set_config('client_min_messages', 'warning', true);
@@ -49,7 +52,7 @@ BEGIN
   SELECT session, node, pid, backend_start, now() + interval '10 s' FROM pg_stat_get_activity(pg_backend_pid());
 END $$;
 
--- The heartbeat. It locks no bus.
+-- The heartbeat, which keeps `session` alive for another 10 s. It locks no bus.
 --   kind     id             number          text
 --   alive                                   without this row, the session is over
 --   twin                                    another machine has the same cluster-node
@@ -63,7 +66,8 @@ BEGIN
   PERFORM set_config('client_min_messages', 'error', true);
   PERFORM headway.end_sessions(NULL);
   PERFORM set_config('client_min_messages', 'warning', true);
-  -- A session from before a crash of the machine has not beaten since.
+  -- A session from before a crash of this machine is no twin, because it has had no heartbeat since this
+  -- one began.
   RETURN QUERY SELECT a.* FROM headway.session s, headway.session o, headway.say('twin', 0, 0) a
     WHERE s.id = session AND o.id <> session AND o.node = s.node AND headway.is_alive(o) AND o.expires > s.started + interval '10 s';
   RETURN QUERY SELECT * FROM headway.count_inboxes();
@@ -85,7 +89,8 @@ DECLARE
   m headway.mail;
   alive text[] := headway.live_sessions();
   peer text;
-  -- The mail of one sender commits in order. Starting behind the last one passes no deleted rows.
+  -- The number of the last mail from each sender, whose mail commits in order. A scan that starts after
+  -- that number does not have to pass the deleted rows.
   cursors jsonb := coalesce(nullif(current_setting('headway.cursors', true), ''), '{}');
   survey text := concat(headway.era() / 8, ARRAY(SELECT unnest(alive) ORDER BY 1));
 BEGIN
@@ -130,6 +135,7 @@ BEGIN
   END IF;
 END $$;
 
+-- Describes the leader of an open bus, if it has one whose session has not expired.
 --   kind     id     text                 envelopes
 --   leader   hold   SESSION TERM NODE    backlogs
 CREATE OR REPLACE FUNCTION headway.describe_leader(b headway.bus) RETURNS SETOF headway.answer STABLE LANGUAGE plpgsql AS $$
@@ -139,7 +145,8 @@ BEGIN
     WHERE s.id = b.leader AND b.state = 'open';
 END $$;
 
--- The record `* floor` belongs to no group.
+-- Whether the bus has records, held events or waiting rows that need a leader. The record `* floor` does
+-- not count, because it belongs to no group.
 CREATE OR REPLACE FUNCTION headway.has_jobs(b headway.bus) RETURNS boolean STABLE LANGUAGE plpgsql AS $$
 BEGIN
   RETURN EXISTS (SELECT FROM headway.record WHERE bus = b.number AND name <> '* floor' AND NOT is_deleted)
@@ -185,13 +192,14 @@ BEGIN
   RETURN QUERY SELECT * FROM headway.claim(bus_name, epoch, session, term, is_needed, false);
 END $$;
 
--- The fence. The caller has locked the bus. During a move into the cluster, the machine that copies
--- the log takes the place of the leader.
+-- Whether `term` is the present one, which fences off the writes of a former leader. The caller has
+-- locked the bus. During a move into the cluster, the machine that copies the log takes the place of the
+-- leader.
 CREATE OR REPLACE FUNCTION headway.is_leader(b headway.bus, term text) RETURNS boolean IMMUTABLE LANGUAGE sql AS $$
   SELECT coalesce(CASE (b).state WHEN 'open' THEN (b).term WHEN 'importing' THEN (b).sender END = term, false)
 $$;
 
--- The next records behind the name `after`. No row is the end.
+-- Returns the next records whose names come after `after`. An empty answer means that there are no more.
 CREATE OR REPLACE FUNCTION headway.load(bus_name text, epoch text, after text)
 RETURNS SETOF headway.answer STABLE LANGUAGE plpgsql AS $$
 DECLARE
@@ -234,7 +242,8 @@ RETURNS TABLE (name text, number bigint, text text) IMMUTABLE LANGUAGE sql AS $$
   FROM jsonb_each_text(records) WHERE key LIKE 'group/%'
 $$;
 
--- Whether all that an append ends is still there, so that nothing is published twice.
+-- Whether all the scheduled events and rows of the inbox that an append removes are still there.
+-- Otherwise they would be published twice.
 CREATE OR REPLACE FUNCTION headway.has_all(log bigint, records jsonb) RETURNS boolean STABLE LANGUAGE plpgsql AS $$
 BEGIN
   RETURN NOT EXISTS (SELECT FROM headway.jobs_of(records) j WHERE coalesce(
@@ -242,9 +251,10 @@ BEGIN
     (SELECT refused IS NULL FROM headway.inbox i WHERE i.number BETWEEN j.number AND j.number ORDER BY i.number)) IS NOT TRUE);
 END $$;
 
--- A null deletes. A text for a row of the inbox is the reason why it is set aside. The record of a queue
--- comes and goes with each job, and a lookup of a missing name visits all its versions. So that record
--- is only marked, and left to sweep().
+-- Stores the records of groups and jobs. A null value deletes a record or a row of the inbox. A text for
+-- a row of the inbox is the reason why it is set aside. The record of a queue comes and goes with each
+-- job, and a lookup of a missing name visits all its versions. So that record is only marked as deleted,
+-- and left to sweep().
 CREATE OR REPLACE FUNCTION headway.put_jobs(log bigint, records jsonb) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
   names text[]; texts text[]; ended text[]; published bigint[];
@@ -273,7 +283,8 @@ BEGIN
     WHERE text IS NOT NULL AND (place IS NULL OR name NOT IN (SELECT name FROM changed));
   END IF;
   IF published IS NOT NULL THEN
-    -- An update by another machine would move a row. The lock prevents that, and the next statement sees earlier ones.
+    -- An update by another machine would change the ctid of a row. Locking the rows prevents that, and
+    -- the DELETE is a statement of its own so that it sees the updates that came before the lock.
     places := ARRAY(SELECT ctid FROM headway.inbox WHERE number = ANY (published) ORDER BY number FOR UPDATE);
     DELETE FROM headway.inbox WHERE ctid = ANY (places);
   END IF;
@@ -314,9 +325,10 @@ BEGIN
   END LOOP;
 END $$;
 
--- The commit of a leader. The held events in front of `needed` go, and so do those in `released`, which
--- has pairs of ids. The keys `held/ID` of `records` add the needed events in front of `new_hold`. Both
--- numbers are NULL if the bus has no groups. For `reports` and the answer, see put_reports().
+-- Stores the changes that a leader has made to its groups. It deletes the held events with ids below
+-- `needed`, and those in `released`, which has pairs of a first and a last id. The keys `held/ID` of
+-- `records` add the events below `new_hold` that are still needed. Both numbers are NULL if the bus has
+-- no groups. For `reports` and the answer, see put_reports().
 CREATE OR REPLACE FUNCTION headway.commit_jobs(bus_name text, epoch text, term text, records jsonb, needed bigint,
                                                new_hold bigint, released bigint[], backlogs text, reports jsonb)
 RETURNS SETOF headway.answer LANGUAGE plpgsql AS $$
@@ -349,7 +361,8 @@ BEGIN
   INSERT INTO headway.held SELECT log, substr(key, 6)::bigint, value FROM jsonb_each_text(records)
   WHERE key LIKE 'held/%' ON CONFLICT DO NOTHING;
   b.backlogs := backlogs;
-  -- A group keeps `hold` set, and a scan of its records would pass all that it has deleted.
+  -- A bus with a group has `hold` set, so its records are not scanned. That scan would pass all the
+  -- deleted ones.
   b.has_records := b.hold IS NULL AND EXISTS (SELECT FROM headway.record WHERE bus = log AND name <> '* floor' AND NOT is_deleted);
   IF b IS DISTINCT FROM former OR b.state = 'importing' THEN
     UPDATE headway.bus SET hold = b.hold, hold_total = b.hold_total, backlogs = b.backlogs,

@@ -1,8 +1,11 @@
 -- SPDX-License-Identifier: LGPL-2.1-or-later
--- The log of a bus: joining, appending, reading and retention.
+-- The log of a cluster bus: joining, appending, reading and retention, and moving a bus into or out of
+-- the cluster. This file also has the helpers that the others use, the checks for a standby, and
+-- sweep(), which deletes the expired rows of all tables.
 
 CREATE OR REPLACE FUNCTION headway.version() RETURNS int LANGUAGE sql AS $$ SELECT 5 $$;
 
+-- Builds a row of an answer; the type headway.answer in tables.sql lists the kinds.
 CREATE OR REPLACE FUNCTION headway.say(kind text, id bigint, number bigint, text text = NULL, data text = NULL)
 RETURNS headway.answer STABLE LANGUAGE sql AS $$
   SELECT (kind, id, number, text, convert_to(data, 'UTF8'), NULL)::headway.answer
@@ -17,20 +20,22 @@ CREATE OR REPLACE FUNCTION headway.option(options text, name text) RETURNS bigin
   SELECT split_part(split_part(options, ' ' || name || '=', 2), ' ', 1)::bigint
 $$;
 
+-- Whether the bus has when-full "refuse", which its options store as a number.
 CREATE OR REPLACE FUNCTION headway.refuses(options text) RETURNS boolean IMMUTABLE LANGUAGE sql AS $$
   SELECT strpos(options, ' when-full=1') > 0
 $$;
 
--- Whether the session belongs to a headwayd that knows nothing of leaders.
+-- Whether the session belongs to a headwayd before 0.3, which has no leaders.
 CREATE OR REPLACE FUNCTION headway.is_old() RETURNS boolean STABLE LANGUAGE sql AS $$
   SELECT current_setting('headway.leads', true) IS DISTINCT FROM 'on'
 $$;
 
--- Eighths of a second; see step 8 in tables.sql.
+-- Returns the present time in eighths of a second; step 8 in tables.sql says what it is for.
 CREATE OR REPLACE FUNCTION headway.era() RETURNS bigint STABLE LANGUAGE sql AS $$
   SELECT date_part('epoch', now()) * 8
 $$;
 
+-- Returns the number of the bus that has this name and epoch, preferring an open one, or NULL.
 CREATE OR REPLACE FUNCTION headway.find(bus_name text, epoch text) RETURNS bigint STABLE LANGUAGE plpgsql AS $$
 DECLARE
   log bigint;
@@ -59,7 +64,7 @@ RETURNS SETOF headway.answer STABLE LANGUAGE plpgsql AS $$
 DECLARE
   c headway.commit;
 BEGIN
-  -- Rows in front of both only wait for sweep().
+  -- The rows below both `first` and `hold` have expired, and only wait for sweep() to delete them.
   after := greatest(after, (SELECT least(first, hold) - 1 FROM headway.bus WHERE number = log ORDER BY era DESC LIMIT 1));
   FOR c IN SELECT * FROM headway.commit
            WHERE bus = log AND last > after AND last < before ORDER BY last LIMIT 1024 LOOP
@@ -96,7 +101,8 @@ BEGIN
     after := slice.last;
     FOR c IN SELECT o.* FROM unnest(slice.places) place, LATERAL (SELECT * FROM headway.commit WHERE ctid = place OFFSET 0) o LOOP
       RETURN NEXT ('commit', c.last, c.checksum, NULL, c.envelopes, c.facts)::headway.answer;
-      -- If few rows match, headwayd will keep little of one that has many topics.
+      -- If few rows match, headwayd will keep little of a row that has many topics, so it counts as
+      -- smaller.
       room := room - c.bytes / CASE WHEN cardinality(slice.places) <= slice.rows / 4 AND length(c.topics) > 96 THEN 4 ELSE 1 END;
       IF room <= 0 THEN
         after := c.last;
@@ -136,8 +142,8 @@ BEGIN
   RETURN b;
 END $$;
 
--- Whether a bus that drops has too many events that its leader has not examined. The leader needs the
--- time of a few large appends to choose which jobs to keep.
+-- Whether a bus that drops old events when it is full has too many that its leader has not examined. The
+-- leader needs the time of a few large appends to choose which jobs to keep.
 CREATE OR REPLACE FUNCTION headway.is_behind(b headway.bus) RETURNS boolean IMMUTABLE LANGUAGE sql AS $$
   SELECT (b).state = 'open' AND NOT headway.refuses((b).options) AND (b).total - (b).hold_total
          > headway.option((b).options, 'keep-bytes') + greatest(headway.option((b).options, 'keep-bytes'), 16777216)
@@ -160,7 +166,7 @@ BEGIN
     b.hold := b.first;
     b.hold_total := b.first_total;
   END IF;
-  -- A bus that moves in learns only at the end which events its groups need.
+  -- An import is not trimmed, because only its end tells which events the groups of the bus need.
   IF b.state = 'importing' OR b.first > b.last OR (b.total - b.first_total <= keep AND b.first_time > expired) THEN
     RETURN b;
   END IF;
@@ -178,7 +184,8 @@ BEGIN
   b.first := coalesce(c.first, b.last + 1);
   b.first_total := coalesce(c.first_total, b.total);
   b.first_time := coalesce(c.time, 0);
-  -- The groups count the missing events as lost.
+  -- This headwayd cannot wait for the leader, so the oldest events that were kept for the groups are
+  -- dropped. The groups count them as lost.
   IF headway.is_behind(b) AND NOT headway.can_wait() THEN
     b := headway.raise_hold(b, least(b.first, (
       SELECT last - count + 1 FROM headway.commit
@@ -198,8 +205,9 @@ BEGIN
   END IF;
 END $$;
 
--- headwayd calls this after a commit that something other than a standby may have released: the
--- clearing of synchronous_standby_names, or a logical consumer. Returns true, or raises an error.
+-- headwayd calls this after a commit whose wait for replication may have ended without a standby
+-- confirming it: because synchronous_standby_names was cleared, or a logical consumer answered. Returns
+-- true, or raises an error.
 CREATE OR REPLACE FUNCTION headway.await_standby() RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
   names text := current_setting('synchronous_standby_names');
@@ -303,7 +311,8 @@ BEGIN
   PERFORM headway.refuse_late(sender_name, step);
   PERFORM pg_advisory_xact_lock(hashtext('headway'), hashtext(bus_name));
   own := headway.find(bus_name, epoch);
-  -- Ids go on from one bus of a name to the next, which tells a bus that sweep() has removed from a lost one.
+  -- Ids continue across the buses of one name. So a swept bus with higher ids shows that the caller's
+  -- bus was closed, and not lost.
   IF own IS NULL AND purpose = 'return' THEN
     SELECT max(number) INTO own FROM headway.bus WHERE name = bus_name AND is_swept AND last > seen;
   END IF;
@@ -320,7 +329,7 @@ BEGIN
     SELECT * INTO b FROM headway.bus WHERE number = own FOR UPDATE;
   ELSIF b.number IS NULL THEN
     IF purpose = 'create' THEN
-      -- The word `origin` says that no earlier bus of this name is known.
+      -- The option `origin` is kept only if no earlier bus of this name is known.
       SELECT greatest(seen, max(last)), CASE count(*) WHEN 0 THEN wanted ELSE split_part(wanted, ' origin=', 1) END
       INTO seen, wanted FROM headway.bus WHERE name = bus_name;
       start_id := seen;
@@ -393,9 +402,9 @@ END $$;
 
 -- Appends events, all or none. Their ids count from 1 up to `n`, and the database adds its last id;
 -- in an import they are the real ones. `layout` cuts `lines` and `all_facts` into rows, with six
--- numbers for each: last id, count, time, checksum, plain bytes, bytes in `lines`. With scheduled
--- events or rows of the inbox, `records` has the `term` of the leader and what it ends.
--- `all_topics` has an element for each row.
+-- numbers for each: last id, count, time, checksum, plain bytes, bytes in `lines`. If the append
+-- publishes scheduled events or rows of the inbox, `records` names those, so that they are removed, and
+-- has the `term` of the leader. `all_topics` has an element for each row.
 CREATE OR REPLACE FUNCTION headway.append(bus_name text, epoch text, after bigint, sender_name text,
                                sent bigint, n bigint, layout bigint[], lines bytea, all_facts bytea,
                                records jsonb, key_seconds int, old_state text, new_state text, all_topics bytea[])
@@ -429,7 +438,8 @@ BEGIN
     accepted := previous.after + 1 - CASE WHEN previous.sequence > sent THEN n ELSE 0 END;
   END IF;
   may_write := accepted IS NULL AND b.state = old_state;
-  -- An error would make that headwayd drop its connection for all buses.
+  -- A headwayd before 0.3 must not append to this bus. It is told that the bus has left, because an
+  -- error would make it drop its connection for all buses.
   IF may_write AND headway.is_old() AND headway.refuses(b.options) THEN
     b.state := 'left';
     RETURN NEXT headway.describe(b);
@@ -478,7 +488,8 @@ BEGIN
     b.last := base + n;
     b.state := new_state;
   END IF;
-  -- headwayd sends the notification after the commit; see query.c. Earlier versions rely on this one.
+  -- headwayd sends the notification after the commit; see query.c. Earlier versions rely on the
+  -- pg_notify() below.
   IF current_setting('headway.news', true) IS NOT NULL THEN
     PERFORM set_config('headway.news', bus_name || ' ' || b.last, false);
   ELSIF may_write THEN

@@ -1,8 +1,8 @@
 -- SPDX-License-Identifier: LGPL-2.1-or-later
--- The schema for buses with storage=cluster. The build joins this file and the others of its folder
--- into the script schema.sql. Each request of headwayd is one statement: a call of a function, or
--- `extend` in query.c. So a machine that is cut off never holds a lock while others wait for its next
--- statement.
+-- The schema for buses with storage=cluster. The build joins this file and the others of its folder into
+-- the script schema.sql, whose transaction begins here and ends in inbox.sql. Each request of headwayd
+-- is one statement: a call of a function, or `extend`, which is the fast path for appends in query.c. So
+-- a machine that is cut off never holds a lock while others wait for its next statement.
 --
 -- This script creates the schema or brings it up to date, in one transaction, while headwayds of
 -- earlier versions go on using it. Three numbers describe a schema; migration.c has them too.
@@ -15,8 +15,9 @@
 -- No plan may depend on statistics. If a table was analyzed while empty, the planner takes every index for
 -- equally cheap, and will scan all of one for a condition on its last column. So the session turns off
 -- sequential scans and sorts, and each statement leaves the planner one index:
---   - Its ORDER BY is an order that only this index has. `=` takes a column out of that order, and BETWEEN
---     does not. ORDER BY with LIMIT also takes the place of min(), max() and EXISTS.
+--   - Its ORDER BY is an order that only this index has. The planner drops a column from ORDER BY if `=`
+--     fixes its value, so that other indexes fit too; `BETWEEN x AND x` prevents that. ORDER BY with LIMIT
+--     also takes the place of min(), max() and EXISTS.
 --   - UPDATE and DELETE have no order, so they take the ctid from such a query. Or they compare rows, as in
 --     (number, era) >= (...), which fits only an index that has the first of these columns.
 --
@@ -127,7 +128,7 @@ BEGIN
     --   reused     the same           place of the batch in the append
     --   more                                       look() has left expired rows
     --   record                                     name; `envelopes` has the text
-    --   leads      revision.tables                 look() says that the schema has leaders
+    --   leads      revision.tables                 from look(); a schema without this kind has no leaders
     --   full                                       append() has reached twice keep-bytes
     --   behind                                     append() has to wait for the leader
     --   stale                                      the term is over, and nothing was written
@@ -139,7 +140,8 @@ BEGIN
 
   IF step < 6 THEN
     CREATE TABLE headway.revision AS SELECT 0 AS tables, 0 AS functions;
-    -- A publication of all tables refuses updates of a table without an identity.
+    -- If logical replication publishes this table, PostgreSQL refuses updates unless it has a replica
+    -- identity.
     ALTER TABLE headway.revision REPLICA IDENTITY FULL;
     -- Users who were granted the tables of step 5 need no further grant.
     GRANT SELECT ON headway.revision TO PUBLIC;
@@ -147,12 +149,12 @@ BEGIN
 
   IF step < 7 THEN
     ALTER TABLE headway.bus
-      ADD leader text,       -- its session
-      ADD term text,
+      ADD leader text,       -- the id of the leader's row in headway.session
+      ADD term text,         -- identifies one period of leadership; see claim() and is_leader()
       ADD has_records boolean NOT NULL DEFAULT false,
       ADD hold bigint,       -- the rows from this id on stay for the groups; NULL: none do
       ADD hold_total bigint, -- bytes of all envelopes in front of these rows
-      ADD backlogs text;     -- of a queue that is getting full, as its leader has counted them
+      ADD backlogs text;     -- the leader's counts for a bus that is getting full, which other machines read
 
     -- A connection of a headwayd, which lives as long as its heartbeat.
     CREATE TABLE headway.session (
@@ -171,10 +173,12 @@ BEGIN
     CREATE TABLE headway.record (bus bigint, name text COLLATE "C", text text NOT NULL, PRIMARY KEY (bus, name))
       WITH (fillfactor = 70);
 
-    -- The events of unfinished jobs in front of `hold`.
+    -- The events of unfinished jobs whose ids are below `hold`.
     CREATE TABLE headway.held (bus bigint, id bigint, text text NOT NULL, PRIMARY KEY (bus, id));
 
-    -- Events of headway.publish(), and reports about jobs, until the leader has published them.
+    -- The inbox has the events of headway.publish(), and the reports about jobs, until the leader has
+    -- published them. A row that cannot be published is *set aside*: it stays for a while, with the
+    -- reason.
     CREATE TABLE headway.inbox (
       number bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
       bus bigint NOT NULL,
@@ -204,8 +208,9 @@ BEGIN
     IF NOT pg_has_role((SELECT relowner FROM pg_class WHERE oid = 'headway.bus'::regclass), 'USAGE') THEN
       RAISE insufficient_privilege USING MESSAGE = 'must be owner of table bus';
     END IF;
-    -- Giving way keeps others from waiting behind this script, or from a deadlock with it. Each try
-    -- waits longer, to outlast transactions that overlap. A headwayd goes on with the old schema instead.
+    -- The locks are taken with a timeout, so that other sessions neither wait long behind this script
+    -- nor deadlock with it. Each try waits longer, to outlast transactions that overlap. A headwayd
+    -- gives up after three tries, and goes on with the old schema.
     FOR try IN 1 .. 2147483647 LOOP
       BEGIN
         PERFORM set_config('lock_timeout', (200 * least(try, 6) ^ 2)::text, true);
@@ -228,9 +233,10 @@ BEGIN
   END IF;
 
   IF step < 8 THEN
-    -- While any transaction stays open, PostgreSQL keeps all versions of a row, and a lookup visits
-    -- each that has the same key. So the keys of rows that change with each job end with the time of
-    -- the last change, and a lookup begins at the newest: ORDER BY era DESC LIMIT 1.
+    -- While any transaction stays open, PostgreSQL keeps all versions of a row, and a lookup visits each
+    -- that has the same key. So the rows that change with each job have `era`, the time of their last
+    -- change, as the last column of their key, and a lookup begins at the newest: ORDER BY era DESC
+    -- LIMIT 1.
     ALTER TABLE headway.bus ADD era bigint NOT NULL DEFAULT 0, DROP CONSTRAINT bus_pkey, ADD PRIMARY KEY (number, era),
       ADD is_swept boolean NOT NULL DEFAULT false; -- it is closed, and no other table has its events or records
     UPDATE headway.bus SET is_swept = true WHERE touched = 'infinity';
@@ -249,23 +255,26 @@ BEGIN
       DROP FUNCTION headway.find_due_inboxes;
     END IF;
 
-    -- A row without a time comes after those that are due.
+    -- A row that is not scheduled gets the time 'infinity', so it sorts after the scheduled rows that
+    -- are due.
     DROP INDEX headway.inbox_bus_due_number_idx;
-    ALTER TABLE headway.inbox ADD xact xid8; -- tells whether the row was committed before a request
+    ALTER TABLE headway.inbox ADD xact xid8; -- the transaction that inserted the row; see fetch_inbox()
     ALTER TABLE headway.inbox ALTER due SET DEFAULT 'infinity', ALTER xact SET DEFAULT pg_current_xact_id();
     UPDATE headway.inbox SET due = 'infinity' WHERE due = '-infinity' AND refused IS NULL;
     CREATE INDEX ON headway.inbox (bus, principal, topic COLLATE "C", due, number) WHERE refused IS NULL AND is_ready;
     CREATE INDEX ON headway.inbox (bus, principal, due, number) WHERE refused IS NULL AND NOT is_ready;
     CREATE INDEX ON headway.inbox (bus, due, number) WHERE refused IS NULL AND NOT is_ready;
 
-    -- See count_inbox(). Each array has the waiting rows, their bytes, the rows set aside, and theirs.
+    -- See count_inbox(). Each array is {waiting rows, their bytes, rows that are set aside, their
+    -- bytes}.
     CREATE TABLE headway.inbox_count (
       bus bigint, role text, total bigint[] NOT NULL,
       after bigint NOT NULL, partial bigint[] NOT NULL, -- of the count in progress
       PRIMARY KEY (bus, role)
     ) WITH (fillfactor = 50);
 
-    -- Records of jobs, as JSON objects. The first part of a bundle has them, and each later one removes some.
+    -- A bundle keeps the records of many jobs in one row, as a JSON object; bundler.h says why. Its
+    -- first part has the records, and each later part names some that have been removed.
     CREATE TABLE headway.bundle (bus bigint, number bigint, part bigint, records text NOT NULL, PRIMARY KEY (bus, number, part));
     ALTER TABLE headway.bundle ALTER records SET STORAGE EXTERNAL;
     added := added || ARRAY['inbox_count', 'bundle'];

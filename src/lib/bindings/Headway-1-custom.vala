@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
-// The property `lost` under its Vala name. If the metadata renamed it, Vala would ask GObject for a
-// property of the new name.
+// Additions to the generated Vala binding. The property `lost` of a subscription is declared as
+// `n_lost`, because the class also has a signal `lost`. Renaming it in Headway-1.metadata would not
+// work: Vala would ask GObject for a property of the new name, which does not exist.
 namespace Headway {
 	public sealed class Subscription : GLib.Object {
 		[CCode (cname = "lost")]

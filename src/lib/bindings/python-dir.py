@@ -1,11 +1,12 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""python-dir.py PREFIX: prints the directory in which this Python's PyGObject finds gi/overrides
-for that prefix.
+"""python-dir.py PREFIX: prints the directory under which the build installs gi/overrides, for
+that prefix and the Python that runs this script.
 
 Distributions differ (dist-packages or site-packages, lib or lib64), so the interpreter is asked.
-PyGObject looks for gi/overrides next to itself and in every directory of sys.path. If that takes a
-step by the user, standard error says so.
+PyGObject looks for gi/overrides next to itself and in every directory of sys.path. If none of these
+suits the prefix, the script prints the standard directory for it, and tells the user on standard
+error how to make Python search there.
 """
 
 from __future__ import annotations
@@ -20,6 +21,7 @@ import sysconfig
 def find_directory(prefix: pathlib.Path) -> pathlib.Path | None:
     gi = importlib.util.find_spec("gi")
     next_to_gi = [pathlib.Path(gi.origin).parents[1]] if gi and gi.origin else []
+    # Requiring lib or lib64 keeps the prefix /usr from matching a directory in /usr/local.
     for directory in next_to_gi + [
         *map(pathlib.Path, [*site.getsitepackages(), site.getusersitepackages()])
     ]:
@@ -27,7 +29,8 @@ def find_directory(prefix: pathlib.Path) -> pathlib.Path | None:
             "lib"
         ):
             return directory
-    # The default prefix has to work, but the Python of Arch and Alpine searches nothing below it.
+    # The default prefix has to work without PYTHONPATH, but the Python of Arch and Alpine searches
+    # nothing below it. So the directory of PyGObject is used, although it is outside the prefix.
     if prefix == pathlib.Path("/usr/local") and next_to_gi:
         return next_to_gi[0]
     return None
