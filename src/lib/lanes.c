@@ -650,9 +650,10 @@ finish_at_exit (gpointer data, gint64 start_us)
   for (GList *at = self->failed.head; at != NULL; at = at->next)
     if (needs_report (at->data))
       give_up (at->data, &losses);
+  /* A warning can be fatal, and a message must not lead to one through a handler that publishes. */
   if (losses.count > 0)
     hw_report_failure (
-      !losses.has_own, G_LOG_LEVEL_WARNING,
+      !losses.has_own, losses.has_own ? G_LOG_LEVEL_WARNING : G_LOG_LEVEL_MESSAGE,
       _ ("%u of the asynchronous publishes were not confirmed before the program exited: "
          "%s; wait for their results to handle this error"),
       losses.count, losses.cause != NULL ? losses.cause->message : hw_exit_describe_timeout ());

@@ -107,6 +107,16 @@ class Programs(Case):
             reports = [line for line in program.err if "asynchronous publishes" in line]
             self.assertRegex("\n".join(reports), r'\A.* 1 of the .*topic "a..b".*\Z')
 
+    def test_a_log_handler_that_fails_to_publish_that_report_causes_no_warning(self):
+        self.env["G_DEBUG"] = "fatal-warnings"
+        program = self.fail_during_a_call(
+            "None, None",
+            "GLib.log_set_handler('Headway', GLib.LogLevelFlags.LEVEL_MESSAGE, "
+            "lambda *_: client.publish_async('b', 'log..', 1))",
+        )
+        self.assertEqual(program.wait_exit(), 0, program.err)
+        self.assertRegex("\n".join(program.err), r'1 of the .*topic "log\.\."')
+
     def test_exit_reports_no_failure_that_was_heard_or_cancelled(self):
         for program in (
             self.fail_during_a_call("None, finish_and_exit", "GLib.MainLoop().run()"),
