@@ -282,6 +282,6 @@ def main():
 
 
 if __name__ == '__main__':
-    sys.path.insert(0, HERE)
+    sys.path[:0] = [HERE, os.path.dirname(HERE)]
     sys.dont_write_bytecode = True
     sys.exit(main())

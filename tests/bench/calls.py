@@ -26,10 +26,8 @@ from contenders import Failed, Missing, pinned, tool
 from defaults import processor_seconds
 from durable import Durable
 from library_jobs import HERE, find_library
+from support.dbus_client import connect
 from timed import Numbers, Scale
-
-sys.path.append(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from support.dbus_client import connect  # noqa: E402
 
 PATIENCE = 120
 WARMING = 10

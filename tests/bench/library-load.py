@@ -16,8 +16,7 @@ import time
 import gi
 from gi.repository import GLib
 
-sys.path.append(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from support.dbus_client import connect  # noqa: E402
+from support.dbus_client import connect
 
 way, address, count = sys.argv[1], sys.argv[2], int(sys.argv[3])
 token = os.environ["HEADWAY_TOKEN"]

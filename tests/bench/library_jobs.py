@@ -44,6 +44,7 @@ def drain(way, transport, timed_count):
     """Another quarter as many jobs come first, for warming up."""
     count = timed_count + timed_count // 4
     environment = dict(os.environ, **find_library(), PYTHONDONTWRITEBYTECODE="1")
+    environment["PYTHONPATH"] += os.pathsep + os.path.dirname(HERE)
     with Queue() as server:
         server.fill_group(count)
         address = f"http://127.0.0.1:{server.port}" if transport == "http" else server.address
