@@ -186,10 +186,6 @@ ask_while_following (HwMember *self)
   /* No row is fetched while the fate of an append is unknown, because the row might be its own. */
   if (self->sent.entries.length > 0 && self->sent.first_id == 0)
     return hw_member_ask_publish (self);
-  /* A bus that is being joined cannot publish until the local store has saved it, and one that is
-   * closed has to publish all that it has fetched. */
-  if (self->log->granted_id < HW_ID_MAX)
-    return NULL;
   return self->is_behind ? hw_member_ask_follow (self) : NULL;
 }
 

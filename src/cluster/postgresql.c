@@ -35,11 +35,6 @@ on_check (gpointer user_data)
 static void
 on_bus_added (HwCluster *self, HwBus *bus)
 {
-  HwMember *member = hw_cluster_find_member (self, bus->log);
-
-  /* The member fetches no events while its bus is being opened. */
-  if (member != NULL)
-    hw_member_wake (member);
   hw_lookups_release (&self->lookups, bus->log->name);
   if (bus->log->cluster.conflict != NULL || hw_log_is_in_cluster (bus->log))
     g_hash_table_add (self->suspects, g_strdup (bus->log->name));

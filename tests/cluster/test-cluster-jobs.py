@@ -692,25 +692,6 @@ class MoveTest(JobsCase):
         self.assertEqual(machine.call("DELETE", "/scheduled?all=1")["count"], 1500)
 
     @needs("preloading")
-    def test_a_bus_is_closed_while_a_joining_machine_waits_for_its_disk(self):
-        a = self.machine("a").join()
-        a.post({})
-        b = Machine(
-            self,
-            "b",
-            f"cluster='{self.servers.address()}'\nstorage='cluster'\n",
-            ("env", f"LD_PRELOAD={SLOW_DISK}", f"HEADWAY_DISK={self.folder}"),
-        )
-        mode = pathlib.Path(self.folder, "mode")
-        mode.write_text("slow")
-        # Each request waits for the join as long as it may, and the first one starts it.
-        self.assertEqual(b.ask("GET")[0], 404)
-        a.shell("headway close jobs")
-        self.assertEqual(b.ask("GET")[0], 404)
-        mode.write_text("")
-        wait_until(lambda: b.ask("GET")[0] == 404, "the end of the bus")
-
-    @needs("preloading")
     @long(also_small=True)
     def test_a_takeover_during_the_join_loses_no_held_job(self):
         a = self.machine("a")
