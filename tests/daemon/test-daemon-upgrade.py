@@ -4,6 +4,7 @@
 import contextlib
 import datetime
 import gzip
+import json
 import os
 import pathlib
 import shutil
@@ -303,7 +304,7 @@ class Killed07Test(Checks07, Killed06Test):
 
 
 class Checks08:
-    """For what 0.8.0 has left both after a clean stop and after SIGKILL."""
+    """For what 0.8.0 and later have left both after a clean stop and after SIGKILL."""
 
     reserving_buses = ("reserved",)
 
@@ -362,6 +363,39 @@ class Clock08Test(Clock05Test):
 class Killed08Test(Checks08, Killed07Test):
     fixture = STATES / "release-0.8.0-killed"
     reserving_buses = "reserved", "trimming"
+
+
+class Upgrade09Test(Upgrade08Test):
+    fixture = STATES / "release-0.9.0"
+    first_id_of_late_buses = 3
+
+
+class Clock09Test(Clock05Test):
+    fixture = STATES / "release-0.9.0"
+
+
+class Killed09Test(Killed08Test):
+    fixture = STATES / "release-0.9.0-killed"
+
+    def import_lines(self, numbers):
+        """Returns how many of the lines were repeats."""
+        lines = (
+            json.dumps({"topic": "t", "data": number, "principal": "shop", "key": f"line/{number}"})
+            for number in numbers
+        )
+        body = "".join(f"{line}\n" for line in lines).encode()
+        answer = self.call("POST", "import/events", body, Content_Type="application/x-ndjson")
+        return answer.get("duplicates", 0)
+
+    def test_deferred_keys_of_lines_that_shared_a_commit_outlast_further_crashes(self):
+        for last in 40, 50, 60:
+            self.daemon = self.run_daemon()
+            self.assertEqual(self.import_lines(range(1, last + 11)), last)
+            self.daemon.close()
+
+    def test_a_key_whose_deletion_was_deferred_stays_forgotten(self):
+        self.daemon = self.run_daemon()
+        self.assertEqual(self.import_lines([0]), 0)
 
 
 if __name__ == "__main__":
