@@ -886,8 +886,17 @@ hw_bus_close (HwBus *self)
   while ((batch = g_queue_peek_head (&self->pending)) != NULL)
     {
       HwInstant queued = { .monotonic_us = batch->queued_us };
+
       self->is_running = TRUE;
-      run_pending (self, G_MAXUINT, queued);
+      if (batch->next > 0 || hw_log_has_ids (self->log, batch->events->len, queued))
+        run_pending (self, G_MAXUINT, queued);
+      else
+        {
+          /* Ids arrive through the main loop, so waiting for them here would never end. */
+          g_critical ("bus \"%s\" is closing, and has no ids for its stored events",
+                      self->log->name);
+          bus_fail_pending (self, hw_error_new_unstored (HW_STORE_IO_ERROR, "the bus has no ids"));
+        }
       self->is_running = FALSE;
     }
   /* An answer to a refused publish may have closed it meanwhile. */

@@ -35,6 +35,12 @@ def enter_own_network() -> None:
                               "sh", "-c", 'ip link set lo up && exec "$@"', "sh", sys.executable, *sys.argv])
 
 
+def on_failing_disk(folder: str) -> tuple[str, ...]:
+    """A wrapper for a Machine, whose disk then behaves as the file `mode` in the folder says."""
+    module = os.path.join(os.environ["G_TEST_BUILDDIR"], "daemon", "libfailing-disk.so")
+    return "env", f"LD_PRELOAD={module}", f"HEADWAY_DISK={folder}"
+
+
 @functools.cache
 def get_servers() -> Servers:
     """All tests of a program share the servers."""

@@ -16,6 +16,7 @@ from cluster_harness import (
     ClusterCase,
     Machine,
     main,
+    on_failing_disk,
     read_text,
     tell,
     wait_until,
@@ -446,6 +447,81 @@ class WaitingTest(PositionCase):
         b.call("GET", status=404)
         self.assertEqual(self.sql("SELECT state FROM headway.bus"), "closed")
         b.post({})
+
+    def test_a_reader_does_not_revive_a_bus_while_its_predecessor_drains(self):
+        a, b = self.machine("a").join(), self.joining_machine("b").join()
+        stalled = self.stream(b.daemon, "jobs", root="bus")
+        a.post(*[{"data": "x" * 50000}] * 40)
+        self.close(a)
+        wait_until(lambda: b.ask("GET")[0] != 200, "the close")
+        a.join()
+        # The answer to the second lookup shows that the first one has been dealt with.
+        b.ask("GET")
+        b.request("GET", "/bus/missing")
+        self.close(a)
+        stalled.close()
+        self.wait_until_drained(b)
+        b.call("GET", status=404)
+        self.assertEqual(self.sql("SELECT DISTINCT state, holder FROM headway.bus"), "closed|a")
+
+
+@needs("preloading")
+class SlowJoinTest(PositionCase):
+    """Machine b has joined in the database, and waits for its own disk to save that."""
+
+    def setUp(self):
+        super().setUp()
+        self.a = self.machine("a").join()
+        self.b = Machine(
+            self,
+            "b",
+            f"cluster='{self.servers.address()}'\nstorage='cluster'\n",
+            on_failing_disk(self.folder),
+        )
+        self.disk = pathlib.Path(self.folder, "mode")
+        self.disk.write_text("slow")
+        self.addCleanup(self.disk.write_text, "")
+        self.join = self.enterContext(contextlib.closing(self.b.daemon.http()))
+        self.join.request("PUT", "/bus/jobs", "{}", {"Content-Type": "application/json"})
+        senders = "SELECT count(*) FROM headway.sender WHERE bus = 0"
+        wait_until(lambda: self.sql(senders) == "2", "the join")
+        self.a.post({"data": 1})
+
+    def tearDown(self):
+        self.assertNotIn("CRITICAL", self.b.daemon.errors())
+
+    def let_the_news_arrive(self):
+        """A lookup is answered behind the queries that the notifications have caused."""
+        for _ in range(2):
+            self.assertEqual(self.b.request("GET", "/bus/missing")[0], 404)
+
+    def test_the_event_arrives_after_the_join(self):
+        self.let_the_news_arrive()
+        self.disk.write_text("")
+        wait_until(lambda: self.b.ask("GET")[1].get("lastEventId") == 1, "the event")
+        self.assertEqual(self.b.replay(), [1])
+
+    def test_a_close(self):
+        self.close(self.a)
+        self.let_the_news_arrive()
+        self.disk.write_text("")
+        self.join.getresponse().read()
+        wait_until(lambda: self.b.request("GET", "/bus")[1] == [], "the end of the bus")
+        self.assertEqual(self.sql("SELECT state, holder FROM headway.bus"), "closed|a")
+
+    def test_a_stop(self):
+        self.let_the_news_arrive()
+        self.b.daemon.process.send_signal(signal.SIGTERM)
+        self.assertEqual(self.join.getresponse().status, 503)
+        self.disk.write_text("")
+        self.assertEqual(self.b.daemon.process.wait(30), 0)
+
+    def test_the_time_limit(self):
+        self.assertEqual(self.join.getresponse().status, 503)
+        self.assertEqual(self.b.request("GET", "/bus"), (200, []))
+        self.disk.write_text("")
+        wait_until(lambda: self.b.ask("GET")[0] == 200, "the next join")
+        self.assertEqual(self.b.replay(), [1])
 
 
 if __name__ == "__main__":

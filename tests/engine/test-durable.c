@@ -117,6 +117,26 @@ test_closes_behind_the_store (void)
   assert_reads (&f.t, f.live, "#1 closed end");
 }
 
+/* No store hands events to a bus that has no ids, but the close must end even if one does. */
+static void
+test_closes_without_ids (void)
+{
+  g_auto (Fixture) f = { 0 };
+  g_auto (TestResult) result = { 0 };
+
+  set_up (&f, 0);
+  hw_log_set_store (f.log, HW_STORE (f.store), 0);
+  publish (&f, 1, &result);
+  accept_next (&f);
+  g_test_expect_message (G_LOG_DOMAIN, G_LOG_LEVEL_CRITICAL, "*has no ids*");
+  hw_bus_close (f.t.bus);
+  g_test_assert_expected_messages ();
+  g_assert_error (result.error, HW_ERROR, HW_ERROR_UNAVAILABLE);
+  g_assert_true (hw_error_message_is_in_doubt (result.error->message));
+  g_assert_true (f.t.bus->is_closed);
+  assert_reads (&f.t, f.live, "end");
+}
+
 /* The publisher is told the truth, though readers get the event after the next start only. */
 static void
 test_stop_waits_for_the_store (void)
@@ -310,6 +330,7 @@ main (int argc, char **argv)
   g_test_add_func ("/durable/publish/refused-uses-no-id", test_refused_uses_no_id);
   g_test_add_func ("/durable/publish/too-much-waits", test_too_much_waits);
   g_test_add_func ("/durable/close/behind-what-the-store-has", test_closes_behind_the_store);
+  g_test_add_func ("/durable/close/without-ids", test_closes_without_ids);
   g_test_add_func ("/durable/stop/waits-for-the-store", test_stop_waits_for_the_store);
   g_test_add_func ("/durable/replay/reads-from-the-disk", test_replay_from_the_disk);
   g_test_add_func ("/durable/replay/is-overtaken-by-retention", test_disk_drops_what_is_being_read);
