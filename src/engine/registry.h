@@ -99,7 +99,7 @@ void hw_engine_ids_granted (HwEngine *self, HwLog *log, guint64 up_to, HwInstant
 void hw_engine_ids_refused (HwEngine *self, HwLog *log, const char *reason);
 /* The store cannot keep the new bus of @log. Its makers get @error. */
 void hw_engine_refuse_bus (HwEngine *self, HwLog *log, const GError *error);
-/* Returns: how many calls are waiting for the bus of @log to be created. */
+/* Returns: how many of the calls that wait for the bus of @log may create it. */
 guint hw_engine_count_creators (HwEngine *self, const HwLog *log);
 /* Says why the store cannot reserve ids at present; publishers hear it after 5 s. @reason:
  * (nullable): copied. */
