@@ -284,6 +284,25 @@ test_waiters (void)
   g_assert_cmpuint (first.bus->log->last_id, ==, 78);
 }
 
+/* A cluster bus that is closed during its join is created anew only for a creator. */
+static void
+test_counts_only_creators (void)
+{
+  g_auto (TestTable) f = { 0 };
+  g_auto (TestAnswer) creator = { 0 };
+  g_auto (TestAnswer) reader = { 0 };
+  HwLog *log;
+
+  test_table_set_up (&f, TRUE);
+  f.table->limits.auto_create_buses = FALSE;
+  test_table_create (&f, "a", &creator);
+  test_table_ensure (&f, "a", &reader);
+  log = test_store_get_last_log (f.store);
+  g_assert_cmpuint (reader.n_calls, ==, 0);
+  g_assert_cmpuint (hw_engine_count_creators (f.table, log), ==, 1);
+  hw_engine_ids_granted (f.table, log, 10000, f.now);
+}
+
 static void
 test_refused (void)
 {
@@ -404,6 +423,7 @@ main (int argc, char **argv)
   g_test_add_func ("/engine/rights/handler-of-more-topics-than-a-filter-takes",
                    test_handler_of_many_topics);
   g_test_add_func ("/bus-table/ids/second-waiter", test_waiters);
+  g_test_add_func ("/bus-table/ids/counts-only-creators", test_counts_only_creators);
   g_test_add_func ("/bus-table/ids/refused", test_refused);
   g_test_add_func ("/bus-table/ids/five-seconds", test_ids_wait);
   g_test_add_func ("/bus-table/ids/goes-on-behind-the-mark", test_goes_on_behind_the_mark);
