@@ -326,9 +326,9 @@ hw_http_header_parse_cached (HwHttpHeader *self,
   g_clear_pointer (cache, hw_http_header_cache_free);
   status = hw_http_header_parse (self, block, length);
   /* The many connections that subscribe keep nothing. A key of several words or fields has left a
-   * part of itself in the pattern. */
+   * part of itself in the pattern. So has a length after a carriage return, which libsoup skips. */
   if (status != 0 || length > CACHED_BYTES_MAX || !g_str_equal (self->method, "POST") ||
-      g_strcmp0 (self->key, key) != 0)
+      g_strcmp0 (self->key, key) != 0 || g_strcmp0 (digits, "") == 0)
     return status;
   *cache = g_malloc (sizeof **cache + strlen (pattern) + 1);
   (*cache)->header = copy_header (self, block, length);

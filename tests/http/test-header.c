@@ -311,6 +311,41 @@ test_the_cache_changes_no_result (void)
     }
 }
 
+/* Compares all pairs of values that consist of up to @length bytes of @alphabet. */
+static void
+compare_values (const char *field, const char *alphabet, gsize length)
+{
+  g_autoptr (GPtrArray) values = g_ptr_array_new_with_free_func (g_free);
+  g_autoptr (GPtrArray) blocks = g_ptr_array_new_with_free_func (g_free);
+
+  g_ptr_array_add (values, g_strdup (""));
+  for (guint i = 0; i < values->len; i++)
+    {
+      const char *value = values->pdata[i];
+
+      g_ptr_array_add (blocks, g_strdup_printf (KEYED ("%s:%s\r\n"), field, value));
+      for (const char *byte = alphabet; *byte != '\0' && strlen (value) < length; byte++)
+        g_ptr_array_add (values, g_strdup_printf ("%s%c", value, *byte));
+    }
+  for (guint i = 0; i < blocks->len; i++)
+    for (guint j = 0; j < blocks->len; j++)
+      assert_cache_changes_nothing (blocks->pdata[i], blocks->pdata[j], strlen (blocks->pdata[j]));
+}
+
+static void
+test_the_cache_agrees_on_odd_bytes (void)
+{
+  static const char *const fields[] = { "Content-Length", "Idempotency-Key" };
+
+  for (gsize i = 0; i < G_N_ELEMENTS (fields); i++)
+    {
+      compare_values (fields[i], "1 \r\n", 3);
+      for (int byte = 1; byte <= G_MAXUINT8; byte++)
+        compare_values (fields[i], (const char[]){ '1', (char) byte, '\0' },
+                        g_ascii_iscntrl (byte) ? 3 : 2);
+    }
+}
+
 int
 main (int argc, char **argv)
 {
@@ -330,5 +365,7 @@ main (int argc, char **argv)
   g_test_add_func ("/http/header/phrases", test_phrases);
   g_test_add_func ("/http/header/key-and-length-may-differ", test_key_and_length_may_differ);
   g_test_add_func ("/http/header/the-cache-changes-no-result", test_the_cache_changes_no_result);
+  g_test_add_func ("/http/header/the-cache-agrees-on-odd-bytes",
+                   test_the_cache_agrees_on_odd_bytes);
   return g_test_run ();
 }
