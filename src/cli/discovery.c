@@ -33,23 +33,25 @@ find_socket (const char *runtime_dir)
   return found;
 }
 
-/* Whether @address leads to the socket @path, which it may spell in another way. */
-static gboolean
-is_address_of (const char *address, const char *path)
+/* Returns: (transfer full) (nullable): the socket that the first entry of @address names. */
+static char *
+dup_socket_path (const char *address)
 {
   g_autofree char *first = g_strndup (address, strcspn (address, ";"));
   g_autoptr (GHashTable) keys = NULL;
-  const char *given = NULL;
-  struct stat a, b;
 
   if (g_str_has_prefix (first, "unix:"))
     keys = g_uri_parse_params (first + strlen ("unix:"), -1, ",", G_URI_PARAMS_NONE, NULL);
-  if (keys != NULL)
-    given = g_hash_table_lookup (keys, "path");
-  if (given == NULL)
-    return FALSE;
-  return g_str_equal (given, path) || (stat (given, &a) == 0 && stat (path, &b) == 0 &&
-                                       a.st_dev == b.st_dev && a.st_ino == b.st_ino);
+  return keys != NULL ? g_strdup (g_hash_table_lookup (keys, "path")) : NULL;
+}
+
+static gboolean
+is_same_file (const char *first, const char *second)
+{
+  struct stat a, b;
+
+  return g_str_equal (first, second) || (stat (first, &a) == 0 && stat (second, &b) == 0 &&
+                                         a.st_dev == b.st_dev && a.st_ino == b.st_ino);
 }
 
 static gboolean
@@ -77,19 +79,30 @@ has_owner (const char *message_bus)
 static gboolean
 runs_elsewhere (const char *socket_path, const char *message_bus)
 {
+  /* A headwayd without D-Bus has the lock of the empty address, but is on no message bus. */
   return hw_serving_is_marked (socket_path, NULL) &&
-         !hw_serving_is_marked (socket_path, message_bus) && !has_owner (message_bus) &&
+         (*message_bus == '\0' ||
+          (!hw_serving_is_marked (socket_path, message_bus) && !has_owner (message_bus))) &&
          hw_serving_is_marked (socket_path, NULL);
 }
 
-/* Whether @address names a message bus other than the one at @users_bus. That may be the private
- * message bus of a test, whose commands must not reach the user's real buses. The addresses
- * `disabled:` and `autolaunch:` name no message bus. */
+/* Whether @address may name the private message bus of a test, whose commands must not reach the
+ * user's real buses. That is any message bus but @users_bus and /run/user/UID/bus. Those two differ
+ * if a test has its own XDG_RUNTIME_DIR. Any UID counts, because su and user namespaces change the
+ * user but keep the address. An empty address, `disabled:` and `autolaunch:` name no message bus.
+ */
 static gboolean
 is_private (const char *address, const char *users_bus)
 {
-  return address != NULL && g_dbus_is_supported_address (address, NULL) &&
-         !g_str_has_prefix (address, "autolaunch:") && !is_address_of (address, users_bus);
+  g_autofree char *login_bus = g_strdup_printf ("/run/user/%u/bus", (guint) geteuid ());
+  g_autofree char *path = NULL;
+
+  if (address == NULL || *address == '\0' || !g_dbus_is_supported_address (address, NULL) ||
+      g_str_has_prefix (address, "autolaunch:"))
+    return FALSE;
+  path = dup_socket_path (address);
+  return path == NULL || !(is_same_file (path, users_bus) || is_same_file (path, login_bus) ||
+                           g_regex_match_simple ("^/run/user/[0-9]+/bus$", path, G_REGEX_RAW, 0));
 }
 
 /* This search is needed because cron and ssh start a command without the variables of the user's

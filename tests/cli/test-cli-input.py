@@ -8,7 +8,7 @@ import pty
 import subprocess
 
 from cli_case import HEADWAY, HEADWAYD, PATIENCE, Case, main
-from support import needs
+from support import MessageBus, needs
 
 BOM = "\ufeff"
 
@@ -363,6 +363,37 @@ class Input(Case):
             check=False,
         )
         self.assertEqual((done.stdout, done.stderr), self.run_headway("info", "b"))
+
+    @needs("user namespace")
+    def test_the_session_bus_of_a_user_is_never_private(self):
+        """A test has its own runtime directory and headwayd, but the session bus of its user. The
+        user id in that address differs from its own under su, or in a user namespace."""
+        self.run_headway("pub", "b", "t", "7")
+        self.env["XDG_RUNTIME_DIR"] = runtime = f"{self.folder}/user"
+        os.mkdir(runtime)
+        os.symlink(f"{self.folder}/run", f"{runtime}/headway")
+        real = MessageBus(self.folder, name="real")
+        self.addCleanup(real.stop)
+        own, other = (f"/run/user/{os.getuid() + n}" for n in (0, 1))
+        script = f"""mount -t tmpfs none /run; mkdir -p {own} {other}
+                     ln -s "$1" {own}/bus; exec "$2" log b --json"""
+        namespace = ["unshare", "--map-current-user", "--keep-caps", "--mount", "sh", "-ec", script]
+        path = real.address.removeprefix("unix:path=").partition(",")[0]
+        for address, finds_socket in (
+            (f"unix:path={own}/bus", True),
+            (f"unix:path={other}/bus", True),
+            (real.address, True),
+            (f"unix:path={own}/test/bus", False),
+        ):
+            done = subprocess.run(
+                [*namespace, "sh", path, HEADWAY],
+                env={**self.env, "DBUS_SESSION_BUS_ADDRESS": address},
+                capture_output=True,
+                text=True,
+                timeout=PATIENCE,
+                check=False,
+            )
+            self.assertEqual('"data":7' in done.stdout, finds_socket, (address, done.stderr))
 
 
 if __name__ == "__main__":

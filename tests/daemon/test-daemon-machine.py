@@ -176,7 +176,7 @@ class SecondInstanceTest(Machine):
         self.serve("--no-dbus")
         (self.home / "a link").symlink_to("run")
         escaped = f"unix:guid={'0' * 32},path={self.home}/a%20link/bus;tcp:host=localhost"
-        for address in escaped, "disabled:", "autolaunch:":
+        for address in escaped, "disabled:", "autolaunch:", "":
             self.env["DBUS_SESSION_BUS_ADDRESS"] = address
             self.headway(*PUBLISH)
 
