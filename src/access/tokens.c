@@ -483,8 +483,9 @@ check_room (HwTokens *self, const HwCaller *caller, Token **displaced, GError **
       error, HW_ERROR_QUOTA_EXCEEDED, max,
       "%s already has %u tokens, and the limit is %u; revoke one first%s",
       hw_standing_get_name (caller->standing), n, max,
-      expired->len > 0 ? " (those that have expired may still own groups or scheduled events)"
-                       : "");
+      expired->len > 0
+        ? " (those that have expired may still own groups, reports or scheduled events)"
+        : "");
   return *displaced != NULL;
 }
 

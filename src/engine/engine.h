@@ -50,7 +50,7 @@ gboolean hw_engine_check_rates (HwEngine *self,
 /* The scheduled events that wait on all buses. @token: (nullable): only those of that token. */
 guint hw_engine_count_scheduled (HwEngine *self, const HwStanding *token);
 /* Returns: the index of the first of @tokens, an array of HwStanding, that owns no group and no
- * scheduled event; -1 if there is none. */
+ * scheduled event, and for which no group reports; -1 if there is none. */
 int hw_engine_find_unused_token (HwEngine *self, GPtrArray *tokens);
 /* Whether handlers of phase `pre` may have to decide about events of @bus. */
 gboolean hw_engine_has_pre (HwEngine *self, HwBus *bus);

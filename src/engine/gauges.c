@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Computes the gauges when somebody asks for the metrics, so that no publish pays for them. It also
- * counts scheduled events, and finds tokens that own no group or scheduled event. */
+ * counts scheduled events, and finds tokens on which no group or scheduled event depends. */
 #include "config.h"
 
 #include "engine/engine.h"
@@ -80,8 +80,13 @@ collect_owners (const HwBusEntry *entry, GHashTable *names)
   for (guint i = 0; i < n; i++)
     {
       char *name = hw_group_get_owner (groups[i])->name;
+      GVariant *reporter = hw_group_get_reporter (groups[i]);
 
       g_hash_table_add (names, name != NULL ? name : UNNAMED_OWNER);
+      if (reporter == NULL)
+        continue;
+      g_variant_get (reporter, "(ub&s&s)", NULL, NULL, &name, NULL);
+      g_hash_table_add (names, name);
     }
 }
 
@@ -89,17 +94,40 @@ static gboolean
 covers_any (const HwGrant *grant, GPtrArray *buses)
 {
   for (guint i = 0; i < buses->len; i++)
-    if (hw_grant_is_about (grant, buses->pdata[i]))
+    if (hw_grant_is_about (grant, ((HwLog *) buses->pdata[i])->name))
       return TRUE;
   return grant->next != NULL && covers_any (grant->next, buses);
+}
+
+/* Whether an access rule lets @token schedule events or set up groups on one of @buses. This does
+ * not use hw_rights_ask(), for which an expired token has no permissions. */
+static gboolean
+has_rule_for_any (const HwRights *rights, const HwStanding *token, GPtrArray *buses)
+{
+  static const HwVerb verbs[] = { HW_VERB_PUBLISH, HW_VERB_WORK };
+
+  for (guint i = 0; rights->decide != NULL && i < buses->len; i++)
+    for (gsize j = 0; j < G_N_ELEMENTS (verbs); j++)
+      {
+        const HwLog *log = buses->pdata[i];
+        g_auto (GStrv) patterns = NULL;
+        HwReach reach;
+
+        rights->decide (rights->rules, (const char *const *) token->names, verbs[j], log->name,
+                        log->creator, &reach);
+        patterns = reach.patterns;
+        if (reach.is_all || patterns != NULL)
+          return TRUE;
+      }
+  return FALSE;
 }
 
 int
 hw_engine_find_unused_token (HwEngine *self, GPtrArray *tokens)
 {
   g_autoptr (GHashTable) owners = g_hash_table_new (g_str_hash, g_str_equal);
-  /* Only the leader of a cluster bus knows all its scheduled events, so a token whose grant covers
-   * such a bus never counts as unused. */
+  /* Only the leader of a cluster bus knows all its groups and scheduled events, so a token with
+   * permissions on such a bus never counts as unused. */
   g_autoptr (GPtrArray) cluster_buses = g_ptr_array_new ();
 
   for (GList *at = self->activity.awake.head; at != NULL; at = at->next)
@@ -108,7 +136,7 @@ hw_engine_find_unused_token (HwEngine *self, GPtrArray *tokens)
 
       collect_owners (entry, owners);
       if (hw_log_is_in_cluster (entry->bus->log))
-        g_ptr_array_add (cluster_buses, entry->bus->log->name);
+        g_ptr_array_add (cluster_buses, entry->bus->log);
     }
   for (guint i = 0; i < tokens->len; i++)
     {
@@ -117,7 +145,8 @@ hw_engine_find_unused_token (HwEngine *self, GPtrArray *tokens)
 
       if (!g_hash_table_contains (owners, identity) &&
           (token->token_id != 0 || !g_hash_table_contains (owners, UNNAMED_OWNER)) &&
-          !covers_any (&token->grant, cluster_buses))
+          !covers_any (&token->grant, cluster_buses) &&
+          !has_rule_for_any (&self->rights, token, cluster_buses))
         return (int) i;
     }
   return -1;

@@ -44,17 +44,18 @@ class TimedTest(ClusterCase):
 
     @long
     def test_an_expired_token_for_a_cluster_bus_is_not_revoked_to_make_room(self):
-        a, _ = self.led_pair()
-        for name, bus in ("member", "jobs"), ("local", "other"):
+        a, _ = self.led_pair("[access]\nrule = token:ruled manage jobs\n")
+        for name, bus in ("member", "jobs"), ("ruled", "other"), ("local", "other"):
             a.shell(f"headway token create {name} publish {bus} --expires=1s")
         with ThreadPoolExecutor(16) as pool:
-            bodies = ({"name": f"t{number}", "rights": "publish a"} for number in range(4094))
+            bodies = ({"name": f"t{number}", "rights": "publish a"} for number in range(4093))
             answers = pool.map(lambda body: a.request("POST", "/tokens", body)[0], bodies)
             self.assertEqual(set(answers), {201})
         wait_until(lambda: "token local: expired" in a.daemon.errors(), "the expiry")
         a.shell("headway token create one publish a")
         self.assertIn("may still own", a.shell("headway token create two publish a", 1))
-        self.assertIn("\nmember ", a.shell("headway token list"))
+        for name in "member", "ruled":
+            self.assertIn(f"\n{name} ", a.shell("headway token list"))
 
     def test_a_new_leader_knows_the_keys_of_published_events(self):
         a, b = self.led_pair()

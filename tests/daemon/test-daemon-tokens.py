@@ -72,29 +72,31 @@ class TokenTest(AccessCase):
         self.assert_refused("QuotaExceeded", self.token, "more", "manage a", "", user)
 
     def test_at_the_limit_the_longest_expired_token_that_owns_nothing_makes_room(self) -> None:
-        self.run_system("everyone publish,subscribe,manage a")
+        self.run_system("everyone publish,subscribe,manage a*")
         user = self.client_of(1)
         self.token("roots", "publish a", "1s")
         self.ask("PUT", "/bus/a", **bearer(self.own_token()))
+        self.ask("PUT", "/bus/a/groups/of-root", {}, **bearer(self.own_token()))
         for name, method, path, body in (("group", "PUT", "/bus/a/groups/g", {}),
+                                         ("reporter", "PUT", "/bus/a/groups/of-root", {"reportTo": "a-reports"}),
                                          ("timer", "POST", "/bus/a/events", {"topic": "t", "data": 1, "delayMs": 3_600_000})):
-            token = self.token(name, "publish,subscribe,manage a", "1h", user)
+            token = self.token(name, "publish,subscribe,manage a*", "1h", user)
             self.assertLess(self.ask(method, path, body, **bearer(token))[0], 300)
             user.manager("RenewToken", "(ss)", name, "1s")
         for name in "older", "newer":
             self.token(name, "publish a", "1s", user)
-        for number in range(60):
+        for number in range(59):
             self.token(f"t{number}", "publish a", "1h", user)
 
         def list_expired() -> set[str]:
             return {row[0] for row in self.root.manager("ListTokens")[0] if row[3] < time.time() * 1e6 - 1000}
 
-        wait_until(lambda: len(list_expired()) == 5, "the expiry")
+        wait_until(lambda: len(list_expired()) == 6, "the expiry")
         self.assert_refused("NotAuthorized", self.token, "more", "publish b", "1h", user)
         self.assert_refused("InvalidName", self.token, "t0", "publish a", "1h", user)
         for name, left in ("one", {"newer"}), ("two", set()):
             self.token(name, "publish a", "1h", user)
-            wait_until(lambda left=left: list_expired() == {"roots", "group", "timer"} | left, "the revocation")
+            wait_until(lambda left=left: list_expired() == {"roots", "group", "reporter", "timer"} | left, "the revocation")
         self.assert_refused("QuotaExceeded", self.token, "three", "publish a", "1h", user)
 
     def test_a_token_that_cannot_be_saved_displaces_none(self) -> None:
