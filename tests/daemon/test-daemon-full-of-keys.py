@@ -82,6 +82,32 @@ class FullOfKeys(Case):
         self.assertTrue(self.publish(0, long_key(KEYS_PER_BUS - 1))["duplicate"])
         self.assertNotIn("duplicate", self.publish(0, long_key(0)))
 
+    def test_a_flood_of_values_is_refused_and_leaves_the_keys_of_other_programs(self):
+        def upload(bus, lines):
+            body = "".join(json.dumps(line) + "\n" for line in lines).encode()
+            return self.call(
+                "POST", f"/bus/{bus}/events", body, Content_Type="application/x-ndjson"
+            )
+
+        charges = [
+            {"topic": "t", "data": 1, "key": f"k{number}", "principal": "billing"}
+            for number in range(200)
+        ]
+        values = [
+            {"topic": f"t{number}", "data": "x" * 2000, "retain": True} for number in range(500)
+        ]
+        self.authorization = {}
+        self.begin(0)
+        self.call("PUT", "/bus/pay", {"storage": "durable"})
+        upload("pay", charges)
+        self.restart(130)
+        codes = (upload(f"cache{number}", values).get("code") for number in range(40))
+        self.assertEqual(next(filter(None, codes)), "quota_exceeded")
+        # Single values take the room that was too small for a batch.
+        codes = (upload("more", [value]).get("code") for value in values)
+        self.assertEqual(next(filter(None, codes)), "quota_exceeded")
+        self.assertEqual(upload("pay", charges).get("duplicates"), len(charges))
+
 
 if __name__ == "__main__":
     main()

@@ -353,6 +353,41 @@ test_old_keys_make_room_for_other_state (void)
 }
 
 static void
+test_a_quarter_of_the_state_stays_keys (void)
+{
+  const HwCost value = { .memory = 500 };
+  const guint n_keys[] = { 10, 200 };
+
+  for (gsize i = 0; i < G_N_ELEMENTS (n_keys); i++)
+    {
+      g_auto (Crowd) crowd = { 0 };
+      HwUsage *usage = &crowd.buses[1].usage;
+      g_autoptr (GError) error = NULL;
+      guint64 before, all, keys, values = 0;
+
+      set_up_crowd (&crowd);
+      /* The keys of another account do not count toward the quarter. */
+      for (guint number = 9000; number < 9150; number++)
+        g_assert_cmpint (try_key (&crowd, 0, 6, number, 0), ==, PUBLISHED);
+      for (guint number = 0; number < n_keys[i]; number++)
+        g_assert_cmpint (try_key (&crowd, 0, 7, number, 0), ==, PUBLISHED);
+      before = hw_ledger_get (crowd.budget->memory, 7);
+      crowd.budget->now.real_us = 121 * G_TIME_SPAN_SECOND;
+      for (; hw_usage_check (usage, 7, value, HW_PRIORITY_NORMAL, &error); values += value.memory)
+        hw_usage_charge (usage, 7, value);
+      g_assert_error (error, HW_ERROR, HW_ERROR_QUOTA_EXCEEDED);
+
+      all = hw_ledger_get (crowd.budget->memory, 7);
+      keys = all - values;
+      if (i == 0)
+        g_assert_cmpuint (keys, ==, before);
+      else
+        g_assert_cmpfloat_with_epsilon ((double) keys, (double) all / 4, (double) value.memory);
+      hw_usage_refund (usage, 7, (HwCost){ .memory = (gint64) values });
+    }
+}
+
+static void
 test_keys_of_another_account_hide_none (void)
 {
   g_auto (Crowd) crowd = { 0 };
@@ -386,6 +421,8 @@ main (int argc, char **argv)
                    test_old_keys_make_room_for_other_state);
   g_test_add_func ("/keys/full-quota/those-of-another-account-hide-none",
                    test_keys_of_another_account_hide_none);
+  g_test_add_func ("/keys/full-quota/a-quarter-of-the-state-stays-keys",
+                   test_a_quarter_of_the_state_stays_keys);
   g_test_add_func ("/keys/saved", test_saved);
 
   return g_test_run ();

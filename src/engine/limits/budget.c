@@ -24,6 +24,7 @@ hw_budget_new (const HwLimits *limits)
     .memory_left = G_MAXINT64,
     .history = hw_ledger_new (),
     .debtor = HW_UID_NOBODY,
+    .keys = hw_ledger_new (),
   };
   return self;
 }
@@ -40,6 +41,7 @@ budget_clear (gpointer data)
   hw_ledger_unref (self->loaded.memory);
   hw_ledger_unref (self->loaded.overdraft);
   hw_ledger_unref (self->history);
+  hw_ledger_unref (self->keys);
   g_clear_pointer (&self->oldest_keys, g_tree_unref);
   for (guint i = 0; i < HW_N_RESOURCES; i++)
     hw_holdings_clear (&self->buses[i]);

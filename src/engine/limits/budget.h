@@ -85,6 +85,7 @@ struct _HwBudget
    * finds too much memory in use, the rings of this account are the first to lose events. */
   guint32 debtor;
 
+  HwLedger *keys; /* owned: the part of `memory` that idempotency keys take */
   /* Old idempotency keys make room for a publish that would be refused. The first key sets up
    * the next two members; see forget_old_keys() in keys.c. */
   GTree *oldest_keys;                                                   /* owned, nullable */
@@ -127,7 +128,7 @@ void hw_usage_configure (HwUsage *self, const HwBusOptions *options);
 
 /* Whether @account may add @cost. FALSE with QUOTA_EXCEEDED. This charges nothing, but may make
  * @account the `debtor` of the budget. A caller that passes @error is about to refuse a request. If
- * that is a publish of @account, its old keys are first forgotten in exchange for the memory. */
+ * that is a publish of @account, its old keys may be forgotten in exchange for the memory. */
 gboolean hw_usage_check (
   HwUsage *self, guint32 account, HwCost cost, HwPriority priority, GError **error);
 /* Returns: how many times @account may add @cost with HW_PRIORITY_NORMAL, at most G_MAXINT32. */
