@@ -283,7 +283,11 @@ charge_input (Publisher *self)
       if (self->as_calls)
         hw_line_publisher_drain (self->lines);
       else
-        hw_line_publisher_stop (self->lines);
+        {
+          hw_line_publisher_stop (self->lines, hw_line_publisher_new_shortage_error ());
+          /* An unfinished line gets that refusal too, so that the client learns the reason. */
+          hw_line_publisher_end (self->lines, TRUE);
+        }
     }
 }
 
@@ -560,7 +564,7 @@ void
 hw_dbus_publisher_stop_all (HwDBusDoor *door)
 {
   for (GList *at = door->publishers.head; at != NULL; at = at->next)
-    hw_line_publisher_stop (((Publisher *) at->data)->lines);
+    hw_line_publisher_stop (((Publisher *) at->data)->lines, hw_error_new_stopping ());
 }
 
 void

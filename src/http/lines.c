@@ -130,7 +130,7 @@ ask_for_more (Lines *self)
   if (hw_http_request_charge (self->request, input->end - input->start))
     hw_http_request_release (self->request);
   else
-    hw_line_publisher_stop (self->publisher);
+    hw_line_publisher_stop (self->publisher, hw_line_publisher_new_shortage_error ());
 }
 
 /* Returns: (transfer full): why the lines have ended before the body. */
@@ -144,8 +144,7 @@ explain_early_end (Lines *self)
   if (self->is_cut)
     return g_error_new_literal (HW_JSON_BODY_ERROR, HW_JSON_BODY_ERROR_INVALID_REQUEST,
                                 "the connection was closed before the end of the request body");
-  return g_error_new_literal (HW_ERROR, HW_ERROR_UNAVAILABLE,
-                              "too many large lines are being received at once; try again later");
+  return hw_line_publisher_new_shortage_error ();
 }
 
 static void
@@ -199,7 +198,7 @@ end_lines (HwHttpRequest *request)
 static void
 stop_lines (HwHttpRequest *request)
 {
-  hw_line_publisher_stop (((Lines *) request->data)->publisher);
+  hw_line_publisher_stop (((Lines *) request->data)->publisher, hw_error_new_stopping ());
 }
 
 static void

@@ -108,8 +108,11 @@ void hw_line_publisher_end (HwLinePublisher *self, gboolean is_whole);
 void hw_line_publisher_hurry (HwLinePublisher *self);
 /* Takes no further line. Lines under way are answered. */
 void hw_line_publisher_drain (HwLinePublisher *self);
-/* headwayd stops: lines under way are answered, and the next one is refused with UNAVAILABLE. */
-void hw_line_publisher_stop (HwLinePublisher *self);
+/* Lines under way are answered, and the next one is refused with @reason, (transfer full), which
+ * has the code UNAVAILABLE. */
+void hw_line_publisher_stop (HwLinePublisher *self, GError *reason);
+/* Returns: (transfer full): the reason to stop if hw_memory_claim_body() refuses the input. */
+GError *hw_line_publisher_new_shortage_error (void);
 
 G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwLinePublisher, hw_line_publisher_free)
 

@@ -3,6 +3,7 @@
 
 Environment: HEADWAYD: the program. HEADWAY_FAILING_DISK: what disk.c became.
 """
+import concurrent.futures
 import contextlib
 import json
 import os
@@ -44,10 +45,11 @@ class KeyedLines(Case):
         self.assertLess(status, 300, answer)
         return answer
 
-    def send(self, lines):
+    def send(self, lines, **headers):
         connection = self.enterContext(contextlib.closing(self.daemon.http()))
         body = "".join(json.dumps(line) + "\n" for line in lines)
-        connection.request("POST", "/bus/b/events", body, {"Content-Type": "application/x-ndjson"})
+        headers["Content-Type"] = "application/x-ndjson"
+        connection.request("POST", "/bus/b/events", body, headers)
         return connection
 
     def upload(self, lines):
@@ -157,6 +159,27 @@ class KeyedLines(Case):
         self.call("GET", "")
         self.set_disk("well")
         self.assertEqual({json.load(each.getresponse()).get("count") for each in uploads}, {60})
+
+    def test_many_uploads_of_one_token_do_not_use_up_its_share_of_bodies(self):
+        """Together, they are larger than that share of 16 MiB."""
+
+        def upload(number):
+            lines = keyed(100, 100 * number, _meta={"pad": "x" * 3000})
+            return json.load(self.send(lines, Authorization=f"Bearer {token}").getresponse())
+
+        def count_bodies():
+            return client.metrics()["headway_memory_bytes", ("kind", "bodies")]
+
+        client = self.client()
+        with contextlib.closing(self.daemon.http()) as connection:
+            order = {"name": "fleet", "rights": "publish b"}
+            token = ask(connection, "POST", "/tokens", order)[1]["token"]
+        self.set_disk("slow")
+        with concurrent.futures.ThreadPoolExecutor(100) as pool:
+            answers = pool.map(upload, range(100))
+            wait_until(lambda: count_bodies() > 3 << 20, "lines that wait for the disk")
+            self.set_disk("well")
+            self.assertEqual({each.get("error", each.get("count")) for each in answers}, {100})
 
     def test_no_line_is_stored_after_one_that_a_handler_has_denied(self):
         """The handler's object does not exist, which counts as an error."""

@@ -108,7 +108,32 @@ class ShareTest(SharesCase):
             peers.append(self.enterContext(socket.socket(fileno=fds.get(0))))
             with contextlib.suppress(ConnectionError):
                 peers[-1].sendall(b"x" * (MIB - 1))
-        self.assertTrue(select.select(peers, [], [], PATIENCE)[0], "no socket has ended")
+        ended = select.select(peers, [], [], PATIENCE)[0]
+        self.assertTrue(ended, "no socket has ended")
+        self.assert_shortage(ended[0])
+
+    def assert_shortage(self, peer: socket.socket) -> None:
+        peer.settimeout(PATIENCE)
+        with peer.makefile() as replies:
+            refusal = next((reply for reply in map(json.loads, replies) if "error" in reply), {})
+        self.assertEqual((refusal.get("code"), refusal.get("lastLine")), ("unavailable", refusal.get("line")))
+        self.assertIn("being received at once", refusal["error"])
+
+    def test_a_lack_of_room_for_waiting_lines_is_not_called_a_stop(self) -> None:
+        self.run_system(OPEN, settings="principal-events-per-second=1\n")
+        user = self.client_of(1)
+        user.create("u")
+
+        def open_publisher(text: bytes) -> socket.socket:
+            _, fds = user.connection.call_with_unix_fd_list_sync(NAME, path_of_bus("u"), BUS, "OpenPublisher", GLib.Variant("(sa{sv})", ("ndjson", {})), None, 0, -1, None, None)
+            peer = self.enterContext(socket.socket(fileno=fds.get(0)))
+            peer.sendall(text)
+            return peer
+
+        for _ in range(16):
+            open_publisher(b"x" * (MIB - 1))
+        wait_until(lambda: self.root.metrics()["headway_memory_bytes", ("kind", "bodies")] == 16 * (MIB - 1), "the lines")
+        self.assert_shortage(open_publisher(b'{"topic":"t","data":1}\n' * 100))
 
     def test_options_do_not_raise_the_settings(self) -> None:
         self.run_system(OPEN, "uid:2 manage *")

@@ -168,7 +168,7 @@ test_a_stop_refuses_the_next_line (Fixture *self, gconstpointer data)
   bring (self, GOOD);
   self->is_full = TRUE;
   bring (self, GOOD GOOD);
-  hw_line_publisher_stop (self->lines);
+  hw_line_publisher_stop (self->lines, hw_error_new_stopping ());
   self->is_full = FALSE;
   self->state = HW_LINES_BUSY;
   run_turns (self);
