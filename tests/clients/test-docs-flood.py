@@ -7,7 +7,9 @@ import asyncio
 import collections
 import contextlib
 import json
+import os
 import resource
+import signal
 
 import harness
 from browser import SITE_NAME
@@ -18,7 +20,15 @@ from support import IS_LONG, long, require
 USERS, ACTIVE, STREAMS, QUESTIONS = (500, 50, 7500, 3000) if IS_LONG else (20, 5, 200, 200)
 WORDS = 50 if IS_LONG else 10
 ENDLESS = 10**9
+ABANDONED = 2000 if IS_LONG else 200
 FLOODER = "flooder"
+# The application takes each of these cookies for that of the flooder.
+COOKIES = [
+    f"chat_user={FLOODER}",
+    f"chat_user={FLOODER}!1",
+    f"my-chat_user={FLOODER}",
+    f"CHAT_USER=other; chat_user={FLOODER}",
+]
 
 
 async def for_each(items, at_once, function):
@@ -30,20 +40,30 @@ async def for_each(items, at_once, function):
     await asyncio.gather(*(run() for _ in range(at_once)))
 
 
+async def read_status(reader):
+    return int((await reader.readuntil(b"\r\n\r\n"))[9:12])
+
+
 class Site:
     """The requests of the page, without a browser."""
 
     def __init__(self, port):
         self.port = port
 
-    async def send(self, line, user, body=""):
+    async def begin(self, line, cookie, body=""):
+        """Sends a request, and does not wait for its answer."""
         reader, writer = await asyncio.open_connection("127.0.0.1", self.port, limit=1 << 20)
         host = f"{SITE_NAME}:{self.port}"
+        cookie = f"Cookie: {cookie}\r\n" if cookie else ""
         writer.write(
             f"{line} HTTP/1.0\r\nHost: {host}\r\nOrigin: http://{host}\r\n"
-            f"Cookie: chat_user={user}\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode()
+            f"{cookie}Content-Length: {len(body)}\r\n\r\n{body}".encode()
         )
-        return reader, writer, int((await reader.readuntil(b"\r\n\r\n"))[9:12])
+        return reader, writer
+
+    async def send(self, line, user, body=""):
+        reader, writer = await self.begin(line, user and f"chat_user={user}", body)
+        return reader, writer, await read_status(reader)
 
     async def call(self, user, name, body=""):
         """Returns None if the call is refused."""
@@ -79,6 +99,10 @@ class Flood:
         resource.setrlimit(
             resource.RLIMIT_NOFILE, [resource.getrlimit(resource.RLIMIT_NOFILE)[1]] * 2
         )
+
+    def command(self, name):
+        """The back end gets the usual limit of open files, not that of this test."""
+        return "prlimit", "--nofile=1024:", *super().command(name)
 
     async def judge(self, when, user, answer):
         try:
@@ -134,7 +158,7 @@ class Flood:
     async def holding_streams(self):
         async def hold(_):
             # Without the cookie, the limit of nginx does not apply.
-            reader, writer, _ = await self.site.open("", answer, ticket)
+            reader, writer, _ = await self.site.open(None, answer, ticket)
             streams.callback(writer.close)
 
         answer = await self.site.call(FLOODER, "ask", "1")
@@ -142,6 +166,51 @@ class Flood:
         with contextlib.ExitStack() as streams:
             await for_each(range(STREAMS), 100, hold)
             yield
+
+    async def assert_refused(self, readers, status):
+        answers = asyncio.gather(*map(read_status, readers))
+        self.assertEqual(set(await asyncio.wait_for(answers, harness.PATIENCE)), {status})
+
+    @contextlib.asynccontextmanager
+    async def polling(self):
+        """headwayd does not count long polls as subscribers, so nginx must refuse them."""
+
+        async def poll(_):
+            reader, writer = await self.site.begin(line, None)
+            polls.callback(writer.close)
+            readers.append(reader)
+
+        answer = await self.site.call(FLOODER, "ask", "1")
+        ticket = await self.site.call(FLOODER, "ticket", answer["topic"])
+        line = f"GET /bus/{answer['bus']}/log?ticket={ticket}&wait=60&types=none"
+        readers = []
+        with contextlib.ExitStack() as polls:
+            await for_each(range(STREAMS), 100, poll)
+            yield
+            await self.assert_refused(readers, 403)
+
+    @contextlib.asynccontextmanager
+    async def abandoning_requests(self):
+        """The application is stopped while they arrive, so that it finishes none of them."""
+
+        def begin(cookie):
+            return self.site.begin("POST /api/ticket", cookie, answer["topic"])
+
+        answer = await self.site.call(FLOODER, "ask", "1")
+        with contextlib.ExitStack() as stack:
+            os.killpg(self.app.process.pid, signal.SIGSTOP)
+            stack.callback(os.killpg, self.app.process.pid, signal.SIGCONT)
+            for _ in range(ABANDONED):
+                _, writer = await begin(COOKIES[0])
+                writer.close()
+            # They still count toward the limit of their user, however the cookie is written.
+            for cookie in COOKIES:
+                reader, writer = await begin(cookie)
+                stack.callback(writer.close)
+                await self.assert_refused([reader], 503)
+        yield
+        while await self.site.call(FLOODER, "list") is None:
+            await asyncio.sleep(0.05)
 
     async def run_floods(self, names):
         users = [f"user{number}" for number in range(USERS)]
@@ -151,6 +220,8 @@ class Flood:
             "large events": lambda: self.publishing("files", "firstEventId", self.last_id + 1),
             "questions": lambda: self.asking(str(ENDLESS), QUESTIONS),
             "streams": self.holding_streams,
+            "long polls": self.polling,
+            "abandoned requests": self.abandoning_requests,
         }
         await self.converse("before the floods", users, 3)
         self.assertFalse(self.faults)
@@ -160,7 +231,7 @@ class Flood:
                 info = json.loads(self.shell(f"headway info {own[0]['bus']} --json"))
                 self.last_id = info["lastEventId"]
             async with floods[name]():
-                await self.converse(name, users[turn * ACTIVE :][:ACTIVE], WORDS)
+                await self.converse(name, users[turn * ACTIVE % USERS :][:ACTIVE], WORDS)
         await for_each(users, 10, self.reload)
         for _ in range(3):
             await self.site.call(FLOODER, "ask", "1" + " " * 99_999)
@@ -177,7 +248,8 @@ class Flood:
 
     @long(also_small=True)
     def test_all_others_get_their_answers_live_and_after_a_reload(self):
-        self.assertEqual(self.flood(["small events", "large events", "questions", "streams"]), {})
+        floods = "small events", "large events", "questions", "streams"
+        self.assertEqual(self.flood([*floods, "long polls", "abandoned requests"]), {})
 
     @long
     def test_one_bus_for_all_loses_their_answers(self):

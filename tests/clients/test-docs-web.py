@@ -325,17 +325,33 @@ class ProxyTest(WebCase):
         self.page.wait_text('#rows', 'after')
         self.assertEqual(self.page.run('Promise.all(["/bus/news", "/metrics"].map(async path => (await fetch(path)).status))'), [200, 403])
 
-    def test_behind_nginx(self):
+    def assert_serves_only_streams(self):
+        address = f'https://localhost:{self.port}'
+        self.open_first_page({'{address}': address})
+        self.assert_outlives_an_absence()
+        self.open_first_page({'{address}': address}, FIRST)
+        self.page.wait_text('body', 'after')
+        self.open(f'{address}/bus/news/events?follow=0&format=wrong')
+        self.assertEqual(self.page.run('Promise.all(["/", "/bus/news", "/bus/news/log"].map(async path => (await fetch(path)).status))'), [403] * 3)
+
+    def serve_site_with_nginx(self, lines=''):
         server = example('nginx', 'listen', changes={**self.changes, '443': f'127.0.0.1:{self.port}', '/etc/ssl': self.folder, '/var/log/nginx': self.folder},
                          page='proxies.md')
-        self.serve_nginx(self.port, server)
+        self.serve_nginx(self.port, server.replace('location / {', 'location / {' + lines))
+
+    def test_a_public_site_behind_nginx(self):
+        self.serve_site_with_nginx(example('nginx', '$request_uri', page='proxies.md'))
+        self.assert_serves_only_streams()
+
+    def test_behind_nginx(self):
+        self.serve_site_with_nginx()
         self.assert_serves_both_pages()
         with open(f'{self.folder}/error.log', encoding='utf-8') as log:
             self.assert_no_ticket_in(log)
 
     def serve_caddy(self, directive=''):
         site = f'{{\nadmin off\nauto_https off\n}}\nhttps://localhost:{self.port} {{\nbind 127.0.0.1\ntls events.crt events.key\n{directive}'
-        self.write('Caddyfile', example('caddyfile', changes={**self.changes, 'events.example.org {': site}, page='proxies.md'))
+        self.write('Caddyfile', example('caddyfile', 'reverse_proxy', changes={**self.changes, 'events.example.org {': site}, page='proxies.md'))
         return self.serve(self.port, 'caddy', 'run')
 
     def test_a_compressing_caddy_holds_back_neither_a_replay_nor_new_events(self):
@@ -353,6 +369,10 @@ class ProxyTest(WebCase):
         self.stay_away()
         self.publish('after')
         self.assert_shows(*['stored'] * 8, 'before', 'closed', 'after')
+
+    def test_a_public_site_behind_caddy(self):
+        self.serve_caddy(example('caddyfile', '@other', page='proxies.md'))
+        self.assert_serves_only_streams()
 
     def test_behind_caddy(self):
         caddy = self.serve_caddy()

@@ -87,7 +87,7 @@ endforeach
 # These run against a real headwayd.
 foreach name : [
   'admin', 'crowd', 'data', 'docs', 'groups', 'habits', 'https', 'log', 'outage', 'positions',
-  'refusals', 'timed',
+  'proxies', 'refusals', 'timed',
 ]
   test('http/' + name, python,
     args: files('test-' + name + '.py'),
@@ -97,13 +97,14 @@ foreach name : [
     suite: {
       'https': extended_integration,
       'outage': 'clients',
+      'proxies': 'clients',
       'refusals': extended_integration,
     }.get(name, 'integration'),
     timeout: 120,
   )
 endforeach
 
-foreach name : ['admin', 'crowd', 'https', 'outage']
+foreach name : ['admin', 'crowd', 'https', 'outage', 'proxies']
   test('http/' + name + '-long', python,
     args: files('test-' + name + '.py'),
     env: long_env,

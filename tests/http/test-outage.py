@@ -29,17 +29,20 @@ class OutageTest(harness.Case):
         with socket.socket(socket.AF_UNIX) as probe:
             return probe.connect_ex(self.address) == 0
 
-    def ask(self, method, status, **headers):
+    def send(self, method, headers):
         with contextlib.closing(UnixConnection(self.address)) as connection:
             connection.request(method, "/bus/b/events", headers={"Origin": ORIGIN, **headers})
-            answer = connection.getresponse()
+            return connection.getresponse()
+
+    def ask(self, method, status, **headers):
+        answer = self.send(method, headers)
         self.assertEqual(answer.status, status)
         self.assertEqual(answer.headers.get_all("Access-Control-Allow-Origin"), [ORIGIN])
         self.assertEqual(answer.headers["Access-Control-Allow-Credentials"], "true")
         self.assertEqual(answer.headers["Cache-Control"], "no-store")
         return answer.headers
 
-    def check(self, configuration, *command):
+    def check(self, configuration, *command, passes_post=True):
         (self.folder / "conf").write_text(configuration)
         environment = {"PATH": os.environ["PATH"], "HOME": str(self.folder)}
         harness.Program(self, command, environment, self.folder)
@@ -57,22 +60,27 @@ class OutageTest(harness.Case):
             preflight = self.ask("OPTIONS", 204, **{"Access-Control-Request-Headers": names})
             self.assertEqual(preflight["Access-Control-Allow-Headers"], names)
             # htmx and Datastar accept a stream in every request, and 200 would confirm a publish.
-            self.assertIsNone(self.ask("POST", 502, **headers)["Retry-After"])
+            if passes_post:
+                self.assertIsNone(self.ask("POST", 502, **headers)["Retry-After"])
+            else:
+                self.assertEqual(self.send("POST", headers).status, 403)
 
-    def check_nginx(self, text):
+    def check_nginx(self, text, passes_post):
         text = text.replace("127.0.0.1:8080", f"unix:{self.address}")
         text = text.replace("127.0.0.1:8787", f"unix:{self.folder}/absent")
-        self.check(text, find_program("nginx"), "-p", self.folder, "-c", "conf", "-e", "stderr")
+        command = find_program("nginx"), "-p", self.folder, "-c", "conf", "-e", "stderr"
+        self.check(text, *command, passes_post=passes_post)
 
     @needs("nginx")
     def test_the_nginx_of_the_chat(self):
-        self.check_nginx((DOCS / "examples/chat/nginx.conf").read_text())
+        self.check_nginx((DOCS / "examples/chat/nginx.conf").read_text(), passes_post=False)
 
     @needs("nginx")
     def test_the_file_that_the_other_nginx_sites_include(self):
         site = (DOCS / "examples/chat/nginx.conf").read_text()
+        site = re.sub(r".*return 403.*\n", "", site)
         away = example("proxies.md", "location @away")
-        self.check_nginx(site[: site.index("location @away")] + away + "}}")
+        self.check_nginx(site[: site.index("location @away")] + away + "}}", passes_post=True)
 
     @long
     @needs("caddy")
