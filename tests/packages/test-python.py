@@ -1079,6 +1079,21 @@ class Workers(Case):
             self.client.work("q", "g", hold, lease=0.2, until_empty=True)
         self.assertRegex("\n".join(logs.output), "job 1 may run twice.*raise lease")
 
+    @stretched
+    def test_waiting_for_a_job_for_longer_than_a_lease_causes_no_warning(self, factor):
+        lease = 0.3 * factor
+        self.queue()
+
+        def publish_late():
+            wait_for(lambda: self.client.request("GET", "/bus/q/groups/g").get("workers"))
+            time.sleep(1.5 * lease)
+            self.client.publish("q", "t")
+
+        threading.Thread(target=publish_late).start()
+        stop = threading.Event()
+        with self.assertNoLogs("headway", "WARNING"):
+            self.client.work("q", "g", lambda job: stop.set(), lease=lease, stop=stop)
+
     def test_a_handler_can_use_a_process_pool(self):
         def handle(job):
             with multiprocessing.get_context("fork").Pool(2) as pool:

@@ -177,6 +177,7 @@ class Taker:
             self.on_jobs()
         with leases.lock:
             leases.phase = Phase.READY
+            leases.note_alive(group.lease_ms)  # the time before this take is no stall of its jobs
             if is_stopping := self.should_stop():
                 for job in jobs:
                     leases.add_outcome(job._receipt, RELEASE)

@@ -279,7 +279,8 @@ class Worker:
         if job in self.leases.stalled:
             log.warning(
                 "job %d may run twice, because its lease was not extended in time; "
-                "move code that holds the global interpreter lock to a process pool, or raise lease",
+                "move code that holds the global interpreter lock to a ProcessPoolExecutor, "
+                "or raise lease",
                 job.id,
             )
         with self.lock:
