@@ -3,8 +3,10 @@
 // the address of a headwayd in the environment and the name of a new bus as the argument.
 import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
+import dns from 'node:dns';
 import { getEventListeners, once } from 'node:events';
 import http from 'node:http';
+import net from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { Client, HeadwayError, Job, JobFailed, PermanentFailure, Retry } from 'headway-client';
@@ -152,6 +154,44 @@ export async function aHandlerThatBlocksPastItsLeaseCausesAWarning(bus) {
   const block = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 150);
   await client.work(bus, 'g', block, { leaseMs: 100, untilEmpty: true });
   assert.match(warnings.join(), new RegExp(`job ${id} .* may run twice; .* raise leaseMs`));
+}
+
+export async function waitingForAJobForLongerThanALeaseCausesNoWarning(bus) {
+  await client.createBus(bus, { queue: true });
+  await client.createGroup(bus, 'g');
+  const stop = new AbortController();
+  const working = client.work(bus, 'g', () => stop.abort(), { signal: stop.signal });
+  const now = performance.now.bind(performance);
+  await until(async () => (await client.request('GET', `/bus/${bus}/groups/g`)).workers);
+  // A jump of the clock stands for the wait, because a busy machine could exceed a short lease.
+  performance.now = () => now() + 3_600_000;
+  await client.publish(bus, 't', 2);
+  await working;
+  assert.deepEqual(warnings, []);
+}
+
+export async function aCallThatIsAbortedWhileItConnectsClosesItsSocket() {
+  const server = net.createServer((socket) => socket.on('error', () => {}).unref());
+  await once(server.listen(0, '127.0.0.1').unref(), 'listening');
+  const found = ['127.0.0.2', '127.0.0.1'].map((address) => ({ address, family: 4 }));
+  dns.lookup = (host, _options, done) => host === 'two.test' && setImmediate(done, null, found);
+  const sockets = [];
+  const { connect } = net.Socket.prototype;
+  net.Socket.prototype.connect = function (...options) {
+    sockets.push(this);
+    return connect.apply(this, options);
+  };
+  for (const origin of ['http://127.0.0.1', 'https://two.test', 'http://stalled-lookup.test'])
+    for (let turns = 0; turns < 8; turns++) {
+      const stop = new AbortController();
+      const caller = new Client({ address: `${origin}:${server.address().port}` });
+      const call = caller.request('GET', '/health', { signal: stop.signal });
+      for (let turn = 0; turn < turns; turn++) await new Promise(setImmediate);
+      stop.abort();
+      await assert.rejects(call, { name: 'AbortError' });
+      await until(() => sockets.every((socket) => socket.destroyed));
+    }
+  assert.ok(sockets.length > 0);
 }
 
 // @long
