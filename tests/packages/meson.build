@@ -14,6 +14,7 @@ package_tests = {
   'npm': [files('test-node.py'), []],
   'python': [files('test-python.py'), []],
   'python-answers': [files('test-python-answers.py'), []],
+  'python-connecting': [files('test-python-connecting.py'), []],
   'python-publisher': [files('test-python-publisher.py'), late_thread],
   'python-reports': [files('test-python-reports.py'), []],
   'python-streams': [files('test-python-streams.py'), []],
@@ -31,7 +32,7 @@ foreach name, parts : package_tests
   # The sources must not stand in for the installed wheel.
   envs = name == 'wheel' ? [test_env, long_env] : [package_env, long_package_env]
   test('packages-' + name, python, env: envs[0], suite: 'clients', kwargs: script)
-  if name != 'python-reports'
+  if name not in ['python-connecting', 'python-reports']
     test('packages-' + name + '-long', python, env: envs[1], suite: 'long', kwargs: script)
   endif
 endforeach

@@ -7,9 +7,11 @@ import asyncio
 import contextlib
 import gzip
 import os
+import select
 import socket
 import sys
 import threading
+import time
 import unittest.mock
 import zlib
 
@@ -234,6 +236,31 @@ class Asyncio(Blocking):
                 for _ in "a new connection", "an idle one":
                     self.assertIn("server", self.finish(cancel_after(steps, client)))
 
+    def test_tls_does_not_take_a_turn_of_the_event_loop_for_each_record(self):
+        """Counts only the waits for a socket that is ready, since the others depend on headwayd."""
+
+        async def wait(opened, to_write, request):
+            watched = ([], [opened], []) if to_write else ([opened], [], [])
+            needless.append(any(select.select(*watched, 0)))
+            await real_wait(opened, to_write, request)
+            time.sleep(0.005)  # the work of other tasks
+
+        self.start_daemon(*rig.tls_arguments(self.folder))
+        self.daemon.call("PUT", "/bus/b", {"storage": "durable"})
+        client = self.connect(
+            self.daemon.addresses["https"],
+            token=self.daemon.token("t", "publish,subscribe *"),
+            ca_file=f"{self.folder}/cert.pem",
+        )
+        text, real_wait = "x" * 900_000, headway._async_http._wait
+        self.enterContext(unittest.mock.patch("headway._async_http._wait", wait))
+        for call in lambda: client.publish("b", "t", text), lambda: client.history("b"):
+            needless = []
+            result = self.finish(call())
+            self.assertLess(sum(needless), 25)  # the text fills 55 records
+        self.assertGreaterEqual(len(needless), 3, "other tasks must still get turns")
+        self.assertEqual([event.data for event in result], [text])
+
     def test_an_address_that_does_not_answer_or_refuses_leads_to_the_next(self):
         server = Server(self, lambda connection: connection.sendall(PLAIN))
         refusing = self.enterContext(socket.socket())
@@ -246,7 +273,7 @@ class Asyncio(Blocking):
             for each in (silent, refusing, server.listener)
         ]
         self.enterContext(unittest.mock.patch("socket.getaddrinfo", return_value=found))
-        self.assertEqual(self.ask(self.connect("http://localhost")), [1])
+        self.assertEqual([self.ask(self.connect("http://localhost")) for _ in range(2)], [[1]] * 2)
 
 
 class IdleConnections(rig.Case):
@@ -274,6 +301,19 @@ assert loop.run_until_complete(client.publish("b", "t")) == first + 2
         )
         before, child, after = (request.connection for request in self.proxy.requests)
         self.assertTrue(before == after != child)
+
+    def test_a_child_that_daemonizes_keeps_the_files_that_it_opens(self):
+        self.run_program(
+            """
+asyncio.run(client.publish("b", "t"))
+if (child := os.fork()) == 0:
+    os.closerange(3, 100)
+    files = [os.open(".", os.O_RDONLY) for _ in range(20)]
+    asyncio.run(client.publish("b", "t"))
+    os._exit(not all(map(os.path.isdir, files)))
+assert os.waitpid(child, 0)[1] == 0
+"""
+        )
 
     def test_those_of_an_earlier_event_loop_are_closed(self):
         self.run_program(

@@ -25,6 +25,7 @@ from ._protocol import Answer, Request
 T = TypeVar("T")
 
 NEXT_ADDRESS_DELAY = 0.25  # seconds, as RFC 8305 (Happy Eyeballs) recommends
+TURN_BYTES = 256 << 10  # read in one turn of the event loop, as by a transport of asyncio
 
 
 async def _wait(opened: socket.socket, to_write: bool, request: Request) -> None:
@@ -62,9 +63,13 @@ async def _complete(
         await _wait(opened, to_write, request)
 
 
-def _cancel(task: asyncio.Task[Any]) -> bool:
-    """A call that is freed after its loop has closed must not use that loop."""
-    return not task.get_loop().is_closed() and task.cancel()
+def _discard(task: asyncio.Task[socket.socket]) -> None:
+    """Cancels an attempt to connect, or closes its socket if it has succeeded already."""
+    if not task.done():
+        if not task.get_loop().is_closed():  # a call may be freed after its loop has closed
+            task.cancel()
+    elif not task.cancelled() and task.exception() is None:
+        task.result().close()
 
 
 async def _connect_to(family: int, address: Any) -> socket.socket:
@@ -89,21 +94,23 @@ async def _connect_tcp(host: str, port: int) -> socket.socket:
         found = socket.getaddrinfo(host, port, 0, socket.SOCK_STREAM, 0, socket.AI_NUMERICHOST)
     except socket.gaierror:
         found = await asyncio.get_running_loop().getaddrinfo(host, port, type=socket.SOCK_STREAM)
+    found = list(found)  # a caching replacement of getaddrinfo() may keep its list
     attempts: set[asyncio.Task[socket.socket]] = set()
     try:
         while True:
             if found:
                 family, *_, address = found.pop(0)
                 attempts.add(asyncio.create_task(_connect_to(family, address)))
-            done, attempts = await asyncio.wait(
+            done, _ = await asyncio.wait(
                 attempts, timeout=NEXT_ADDRESS_DELAY, return_when=asyncio.FIRST_COMPLETED
             )
-            connected = [attempt for attempt in done if attempt.exception() is None]
-            if connected or not (found or attempts):
-                return (connected or done).pop().result()
+            for attempt in done:
+                attempts.remove(attempt)
+                if attempt.exception() is None or not (found or attempts):
+                    return attempt.result()
     finally:
         for attempt in attempts:
-            _cancel(attempt)
+            _discard(attempt)
 
 
 async def _connect(endpoint: Endpoint, request: Request) -> socket.socket:
@@ -113,9 +120,10 @@ async def _connect(endpoint: Endpoint, request: Request) -> socket.socket:
     opened = await _connect_tcp(endpoint.host, endpoint.port)
     if endpoint.trust is None:
         return opened
-    secured = endpoint.trust.wrap_socket(
-        opened, server_hostname=endpoint.host, do_handshake_on_connect=False
-    )
+    with opened:  # closes it only if wrap_socket() fails before it has taken the descriptor
+        secured = endpoint.trust.wrap_socket(
+            opened, server_hostname=endpoint.host, do_handshake_on_connect=False
+        )
     with contextlib.ExitStack() as stack:
         await _complete(stack.enter_context(secured), request, secured.do_handshake)
         stack.pop_all()
@@ -141,10 +149,11 @@ class AsyncDirectConnection:
         task = asyncio.create_task(_connect(self.endpoint, request))
         try:
             await asyncio.wait([task], timeout=min(request.time_left(), CONNECT_TIMEOUT))
-        finally:
-            is_late = _cancel(task)
-        if is_late:
-            raise TimeoutError("timed out")
+            if not task.done():
+                raise TimeoutError("timed out")
+        except BaseException:
+            _discard(task)
+            raise
         return task.result()
 
     async def send(self, request: Request) -> Answer:
@@ -160,8 +169,12 @@ class AsyncDirectConnection:
                     await _wait(opened, True, request)
             except REFUSED_WRITE:
                 pass
+            turn_end = 0
             while parsed is None:
-                await _wait(opened, False, request)
+                # With TLS, a read returns at most one record of 16 KiB, so a turn has several.
+                if len(data) >= turn_end:
+                    await _wait(opened, False, request)
+                    turn_end = len(data) + TURN_BYTES
                 data += (piece := await _complete(opened, request, opened.recv, READ_BYTES))
                 parsed = parse_answer(data, request.method, not piece)
         except (OSError, http.client.HTTPException) as cause:

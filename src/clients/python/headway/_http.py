@@ -153,6 +153,10 @@ def is_usable(opened: socket.socket, used_at: float) -> bool:
     return not poller.poll(0)
 
 
+def _time_to_connect(request: Request) -> float:
+    return max(min(request.time_left(), CONNECT_TIMEOUT), 0.001)
+
+
 class DirectConnection(Connection):
     def __init__(self, endpoint: Endpoint) -> None:
         super().__init__(endpoint)
@@ -162,6 +166,25 @@ class DirectConnection(Connection):
         if self.socket is not None:
             self.socket.close()
             self.socket = None
+
+    def _connect_tcp(self, request: Request) -> socket.socket:
+        """socket.create_connection() would give each address the whole time of the request, could
+        not be aborted, and would leave its socket open at a KeyboardInterrupt.
+        """
+        found = socket.getaddrinfo(self.endpoint.host, self.endpoint.port, 0, socket.SOCK_STREAM)
+        failure = OSError("the host has no address")
+        for family, *_, address in found:
+            try:
+                opened = self.socket = socket.socket(family)
+                opened.settimeout(_time_to_connect(request))
+                opened.connect(address)
+                return opened
+            except OSError as error:
+                failure = error
+            self.close()
+            if self.is_aborted or request.time_left() <= 0:
+                break
+        raise failure
 
     def _connect_unix(self, path: str, timeout: float) -> socket.socket:
         """A Unix socket whose listen queue is full refuses at once, whereas TCP would keep trying.
@@ -181,20 +204,20 @@ class DirectConnection(Connection):
             time.sleep(min(random.uniform(0, CONNECT_PAUSE_MAX), seconds))
 
     def _connect(self, request: Request) -> socket.socket:
-        endpoint, timeout = self.endpoint, max(min(request.time_left(), CONNECT_TIMEOUT), 0.001)
+        endpoint = self.endpoint
         endpoint.locate()
         if endpoint.socket_path:
-            return self._connect_unix(endpoint.socket_path, timeout)
-        self.socket = socket.create_connection((endpoint.host, endpoint.port), timeout)
-        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            return self._connect_unix(endpoint.socket_path, _time_to_connect(request))
+        opened = self._connect_tcp(request)
+        opened.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         if endpoint.trust is not None:
-            secured = endpoint.trust.wrap_socket(
-                self.socket, server_hostname=endpoint.host, do_handshake_on_connect=False
+            opened = endpoint.trust.wrap_socket(
+                opened, server_hostname=endpoint.host, do_handshake_on_connect=False
             )
-            self.adopt(secured)
-            secured.settimeout(max(min(request.time_left(), timeout), 0.001))
-            secured.do_handshake()
-        return self.adopt(self.socket)
+            self.adopt(opened)
+            opened.settimeout(_time_to_connect(request))
+            opened.do_handshake()
+        return self.adopt(opened)
 
     def _find_socket(self, request: Request) -> socket.socket:
         if self.socket is not None:

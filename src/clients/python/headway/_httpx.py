@@ -22,6 +22,8 @@ from ._endpoint import Endpoint
 from ._http import CONNECT_TIMEOUT, IDLE_MAX, Connection, Stream
 from ._protocol import Answer, Request
 
+CANCEL_PAUSE = 0.1  # seconds
+
 _parse_url = functools.lru_cache(256)(httpx.URL)
 # Without a context, httpx would load all certificate authorities for each connection, even a plain
 # one.
@@ -101,6 +103,11 @@ class ProxiedConnection(Connection):
             return Answer(response.status_code, response.headers, b"".join(pieces))
 
 
+def _cancel_until_done(task: asyncio.Task[Any]) -> None:
+    if task.cancel():
+        task.get_loop().call_later(CANCEL_PAUSE, _cancel_until_done, task)
+
+
 class AsyncConnection:
     """Like Connection, for asyncio."""
 
@@ -115,6 +122,36 @@ class AsyncConnection:
     async def close(self) -> None:
         await self.transport.aclose()
 
+    async def _request(self, request: Request) -> httpx.Response:
+        """httpx leaves the socket open if it is cancelled during the TLS handshake."""
+        streams = []
+
+        async def trace(step: str, info: dict[str, Any]) -> None:
+            if step.endswith((".connect_tcp.complete", ".connect_unix_socket.complete")):
+                streams.append(info["return_value"])
+
+        try:
+            return await self.transport.handle_async_request(
+                _build(self.endpoint, request, trace=trace)
+            )
+        except asyncio.CancelledError:
+            for stream in streams:
+                await stream.aclose()
+            raise
+
+    async def _request_in_task(self, request: Request) -> httpx.Response:
+        """httpx connects with anyio, which can swallow a cancellation that arrives at that moment.
+        A task of its own keeps anyio away from the cancellation of the caller.
+        """
+        task = asyncio.create_task(self._request(request))
+        try:
+            await asyncio.wait([task])
+        except asyncio.CancelledError:
+            _cancel_until_done(task)
+            await asyncio.gather(task, return_exceptions=True)
+            raise
+        return task.result()
+
     @contextlib.asynccontextmanager
     async def _respond(self, request: Request) -> AsyncIterator[httpx.Response]:
         self.endpoint.locate()
@@ -123,7 +160,7 @@ class AsyncConnection:
             self._create_transport()
         with _translating(self.endpoint):
             try:
-                response = await self.transport.handle_async_request(_build(self.endpoint, request))
+                response = await self._request_in_task(request)
             except Exception as error:
                 # Older versions of httpx let the errors of anyio through if a TLS handshake is cut
                 # off.

@@ -93,10 +93,10 @@ def _forget_connections() -> None:
     later would then close an unrelated file that has got its number.
     """
     for pool in _pools:
-        pool.states = {}
+        pool.forget()
 
 
-_pools: weakref.WeakSet[Pool] = weakref.WeakSet()
+_pools: weakref.WeakSet[Pool | AsyncPool] = weakref.WeakSet()
 os.register_at_fork(after_in_child=_forget_connections)
 
 
@@ -105,6 +105,9 @@ class Pool:
         self.endpoint = endpoint
         self.states: dict[int, _State[Connection, _Queue]] = {}
         _pools.add(self)
+
+    def forget(self) -> None:
+        self.states = {}
 
     def _state(self) -> _State[Connection, _Queue]:
         if (state := self.states.get(pid := os.getpid())) is None:
@@ -158,6 +161,10 @@ class AsyncPool:
         self.endpoint = endpoint
         self.connect: Callable[[Endpoint], AsyncConnection] = AsyncConnection
         self.state: _State[_Async, asyncio.Semaphore] | None = None
+        _pools.add(self)
+
+    def forget(self) -> None:
+        self.state = None
 
     def _state(self) -> _State[_Async, asyncio.Semaphore]:
         state, owner = self.state, (os.getpid(), asyncio.get_running_loop())
