@@ -147,9 +147,14 @@ class Upgrade07(Upgrade06):
             )
 
 
-@long(also_small=True)
+@long
 class Upgrade08(Upgrade07):
     fixture = HERE / "release-0.8.0"
+
+
+@long(also_small=True)
+class Upgrade09(Upgrade08):
+    fixture = HERE / "release-0.9.0"
 
 
 @long
@@ -254,6 +259,11 @@ class Deploy07(Deploy06):
 @needs("release:0.8.0")
 class Deploy08(Deploy07):
     release = "0.8.0"
+
+
+@needs("release:0.9.0")
+class Deploy09(Deploy08):
+    release = "0.9.0"
 
 
 if __name__ == "__main__":

@@ -320,5 +320,10 @@ class Release08(Release07):
     version = "0.8.0"
 
 
+@needs("release:0.9.0")
+class Release09(Release08):
+    version = "0.9.0"
+
+
 if __name__ == "__main__":
     main()

@@ -118,5 +118,9 @@ class Upgrade08(Upgrade07):
     fixture = HERE / "release-0.8.0.tar.gz"
 
 
+class Upgrade09(Upgrade08):
+    fixture = HERE / "release-0.9.0.tar.gz"
+
+
 if __name__ == "__main__":
     main()

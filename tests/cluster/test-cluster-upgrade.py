@@ -266,5 +266,13 @@ class Upgrade08Test(Upgrade07Test):
     release = "0.8.0"
 
 
+@long
+@needs("release:0.9.0")
+class Upgrade09Test(Upgrade08Test):
+    """0.9.0 also stores the same as 0.7.0."""
+
+    release = "0.9.0"
+
+
 if __name__ == "__main__":
     main()
