@@ -10,6 +10,7 @@ from __future__ import annotations
 import contextlib
 import glob
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -19,7 +20,8 @@ from typing import Any
 
 # The variable HEADWAY_POSTGRESQL can name the folder with the programs of another version.
 PROGRAMS = os.environ.get("HEADWAY_POSTGRESQL") or os.path.dirname(
-    max(glob.glob("/usr/lib/postgresql/*/bin/initdb"), default=shutil.which("initdb") or ""))
+    max(glob.glob("/usr/lib/postgresql/*/bin/initdb"), key=lambda path: [int(part) for part in re.findall(r"\d+", path)],
+        default=shutil.which("initdb") or ""))
 PORTS = (5441, 5442)
 # Each process has loopback addresses of its own, so that tests can run side by side.
 NETWORK = f"127.{1 + os.getpid() // 256 % 250}.{os.getpid() % 256}."
