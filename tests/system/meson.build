@@ -24,6 +24,16 @@ test('session', python,
   kwargs: alone,
 )
 
+test('system-disconnects', python,
+  args: files('test-disconnects.py'),
+  env: system_env,
+  depends: [daemon_files, command_files],
+  suite: 'long',
+  protocol: 'tap',
+  timeout: 1200,
+  kwargs: alone,
+)
+
 test('machine', python,
   args: files('test-machine.py'),
   env: support_env,
@@ -44,6 +54,15 @@ test('desktop', python,
 
 test('permanent-worker', python,
   args: files('test-permanent-worker.py'),
+  env: test_env,
+  depends: [daemon_files, command_files],
+  suite: extended_integration,
+  protocol: 'tap',
+  timeout: 300,
+)
+
+test('system-restarts', python,
+  args: files('test-restarts.py'),
   env: test_env,
   depends: [daemon_files, command_files],
   suite: extended_integration,

@@ -38,8 +38,7 @@ class SystemTest(container.Case):
         self.machine.run("glib-compile-schemas /usr/local/share/glib-2.0/schemas")
 
     def restart(self) -> None:
-        # Five starts in ten seconds are all that systemd allows.
-        self.machine.run("systemctl reset-failed headwayd; systemctl restart headwayd")
+        self.machine.run("systemctl restart headwayd")
 
     def test_1_three_commands_install_it_for_all_users(self) -> None:
         make, *others = install_commands()
@@ -160,7 +159,6 @@ class SystemTest(container.Case):
         self.assertGreater(len(blocks), 4)
         for block in blocks:
             with self.subTest(block):
-                self.machine.run("systemctl reset-failed headwayd || true")
                 self.machine.run(block)
         self.assertEqual(self.machine.run("stat --format=%a /var/backups/headway-*"), "600\n600\n")
 
@@ -182,7 +180,7 @@ class SystemTest(container.Case):
         self.restart()
         self.machine.run("headway --system create saved --queue && headway --system pub saved t 1 && headway --system backup /root/one.db")
         for backup, events in ("typo", ["1", "2"]), ("one", ["1"]):
-            self.machine.run("systemctl reset-failed headwayd; headway --system pub saved t 2 && systemctl kill --signal=KILL headwayd")
+            self.machine.run("headway --system pub saved t 2 && systemctl kill --signal=KILL headwayd")
             self.machine.run(f"backup=/root/{backup}.db\n{restore}")
             self.assertEqual(self.machine.try_run("headway --system log saved --data", "root").stdout.split(), events)
 

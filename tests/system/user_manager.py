@@ -33,6 +33,7 @@ def remove_group(group):
 @needs("root", "mount namespace", SYSTEMD, str(STOCK / "dbus.socket"))
 class ManagerCase(unittest.TestCase):
     bus_unit = "dbus.service"
+    manager_settings = ""
 
     def setUp(self):
         self.home = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="headway-")))
@@ -75,7 +76,7 @@ class ManagerCase(unittest.TestCase):
             script += f"echo $$ > {group}/cgroup.procs; "
         journal = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
         journal.bind("/run/systemd/journal/socket")
-        settings = "[Manager]\nDefaultStandardOutput=inherit\n"
+        settings = f"[Manager]\nDefaultStandardOutput=inherit\n{self.manager_settings}"
         (self.home / ".config/systemd/user.conf").write_text(settings)
         path = f"{self.home}/.config/systemd/user:{self.home}/run/systemd/transient:{self.units}"
         # systemd sends SIGCONT after SIGTERM. That can discard the SIGSTOP with which the leak
