@@ -4,7 +4,8 @@
 cluster_tests = ['cluster', 'cluster-handlers', 'cluster-inbox', 'cluster-jobs', 'cluster-joining', 'cluster-timed',
   'cluster-lookups', 'cluster-positions', 'cluster-queries', 'cluster-upgrade', 'cluster-when']
 if get_option('b_sanitize') == 'none'
-  cluster_tests += ['cluster-clocks', 'cluster-docs', 'cluster-failover', 'cluster-guarantees', 'cluster-setups']
+  cluster_tests += ['cluster-clocks', 'cluster-docs', 'cluster-failover', 'cluster-guarantees', 'cluster-lifecycle',
+    'cluster-setups']
 else
   cluster_tests += 'cluster-suites'
 endif
@@ -20,7 +21,7 @@ foreach name : cluster_tests
 endforeach
 
 foreach name : ['failover', 'faults', 'guarantees', 'inbox', 'jobs', 'setups', 'suites', 'upgrade',
-  'lookups', 'positions', 'queries', 'timed', 'when']
+  'lifecycle', 'lookups', 'positions', 'queries', 'timed', 'when']
   test('cluster-' + name + '-long', python,
     args: files('test-cluster-' + name + '.py'),
     env: long_package_env,
