@@ -8,6 +8,7 @@ import socket
 import threading
 import unittest.mock
 
+import anyio
 import rig
 from rig import PATIENCE, wait_for
 
@@ -118,6 +119,22 @@ class Asyncio(Case):
     def test_a_cancelled_subscription_closes_its_sockets(self):
         """At a full Unix socket, anyio leaves its socket to the garbage collector."""
         self.cancel_everywhere(self.tcp_stalls(), lambda client: anext(client.subscribe("b")))
+
+    def test_a_cancel_scope_ends_a_subscription_that_has_no_answer_yet(self):
+        """Starlette cancels in this way when a browser leaves."""
+
+        async def subscribe(address):
+            with anyio.move_on_after(0.1):
+                await anext(headway.AsyncClient(address, token="").subscribe("b"))
+
+        async def has_ended(address):
+            done, _ = await asyncio.wait(
+                [asyncio.create_task(subscribe(address))], timeout=PATIENCE
+            )
+            return [task.result() for task in done] == [None]
+
+        for address in f"http://127.0.0.1:{self.listen()}", *self.tcp_stalls():
+            self.assertTrue(self.finish(has_ended(address)), address)
 
     def test_a_cancelled_call_through_a_proxy_closes_its_sockets(self):
         os.environ.update(no_proxy="", http_proxy=f"http://127.0.0.1:{self.listen()}")

@@ -106,6 +106,8 @@ class ProxiedConnection(Connection):
 def _cancel_until_done(task: asyncio.Task[Any]) -> None:
     if task.cancel():
         task.get_loop().call_later(CANCEL_PAUSE, _cancel_until_done, task)
+    elif not task.cancelled():
+        task.exception()  # asyncio would log an error that nobody has retrieved
 
 
 class AsyncConnection:
@@ -148,7 +150,7 @@ class AsyncConnection:
             await asyncio.wait([task])
         except asyncio.CancelledError:
             _cancel_until_done(task)
-            await asyncio.gather(task, return_exceptions=True)
+            await asyncio.wait([task])  # a cancel scope of anyio 3 would get stuck in gather()
             raise
         return task.result()
 
