@@ -62,10 +62,17 @@ static const char enter[] =
   " WHEN pg_advisory_xact_lock (hashtext ('headway'), hashtext ($1)) IS NOT NULL"
   " THEN EXISTS (SELECT FROM headway.bus WHERE name = $1 AND state = 'open' FOR UPDATE) END)";
 
-/* The row of the bus tells whether missing events have fallen to retention. */
+/* The row of the bus tells whether missing events have fallen to retention. If the bus has left the
+ * cluster and is moving back, find() returns a copy that may still lack the events. They are then
+ * read from the earlier row that has them. */
 static const char read_rows[] =
-  "SELECT * FROM headway.read (headway.find ($1, $2), $3, $4, $5) UNION ALL"
-  " SELECT a.* FROM headway.bus b, headway.describe (b) a WHERE b.number = headway.find ($1, $2)";
+  "WITH log AS MATERIALIZED (SELECT CASE WHEN b.state = 'open' OR b.last > $3 THEN b.number"
+  " ELSE coalesce ((SELECT max (number) FROM headway.bus"
+  " WHERE name = $1 AND $2 = ANY (epochs) AND last > $3), b.number) END AS number"
+  " FROM headway.bus b WHERE b.number = headway.find ($1, $2))"
+  " SELECT a.* FROM log, headway.read (log.number, $3, $4, $5) a UNION ALL"
+  " SELECT a.* FROM headway.bus b, headway.describe (b) a"
+  " WHERE b.number = (SELECT number FROM log)";
 
 /* The last id of a bus, the number of the last row of any inbox, and the snapshot that shows these.
  */

@@ -197,6 +197,15 @@ class SharingTest(ClusterCase):
         self.sql("DELETE FROM headway.commit WHERE last < 3; UPDATE headway.bus SET first = 3")
         self.assertEqual(a.replay("?after=1"), ["retention", 3, 4])
 
+    def test_an_unfinished_copy_of_a_bus_that_moves_back_is_no_damage(self) -> None:
+        a = self.machine("a").join(ringSize=1)
+        for _ in range(3):
+            a.post({})
+        # Another machine has moved the bus out and begun to move it back, and `a` has not heard of that yet.
+        self.sql("UPDATE headway.bus SET state = 'closed'; INSERT INTO headway.bus (name, state, epochs, options, start, first, last) "
+                 "SELECT name, 'importing', epochs, options, start, 1, 0 FROM headway.bus")
+        self.assertEqual(a.replay(), [1, 2, 3])
+
     def test_a_lost_log_begins_a_new_epoch(self) -> None:
         a, b = self.pair()
         a.post({})
