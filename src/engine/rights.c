@@ -96,6 +96,12 @@ hw_account_of_name (const char *name)
 }
 
 gboolean
+hw_caller_has_ticket (const HwCaller *self)
+{
+  return self->standing != NULL && self->standing->proof == HW_PROOF_TICKET;
+}
+
+gboolean
 hw_caller_is_sandboxed (const HwCaller *self)
 {
   return self->standing != NULL && g_str_has_prefix (self->standing->names[0], "app:");

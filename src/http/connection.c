@@ -644,6 +644,12 @@ hw_http_connection_get_standing (const HwHttpConnection *self)
   return self->standing;
 }
 
+gboolean
+hw_http_connection_is_busy (const HwHttpConnection *self)
+{
+  return self->fd < 0 || (self->request != NULL && hw_http_request_is_open (self->request));
+}
+
 void
 hw_http_connection_check (HwHttpConnection *self, gint64 now_us)
 {

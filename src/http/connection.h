@@ -61,6 +61,9 @@ void hw_http_connection_identify (HwHttpConnection *self, gboolean is_session);
 /* (nullable): the names of that process; NULL: nobody knows it. */
 HwStanding *hw_http_connection_get_standing (const HwHttpConnection *self);
 
+/* Whether a request waits for its answer, or an event stream has taken the socket. */
+gboolean hw_http_connection_is_busy (const HwHttpConnection *self);
+
 /* Takes a turn at once. The caller holds a reference, because `closed` may come. */
 void hw_http_connection_read_now (HwHttpConnection *self);
 /* Ends the connection in the next turn of the main loop if its deadline is over at @now_us. */

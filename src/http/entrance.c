@@ -4,6 +4,7 @@
 #include "http/entrance.h"
 
 #include "access/secret.h"
+#include "base/clock.h"
 #include "http/connection.h"
 #include "http/dialect.h"
 #include "http/events.h"
@@ -525,6 +526,32 @@ identify (HwHttpRequest *request, const Credential *credential)
   return TRUE;
 }
 
+/* A ticket is charged to its token, so a request that could send a body or change anything is
+ * refused before a route sees it. */
+static gboolean
+check_method (HwHttpRequest *request)
+{
+  const HwCaller *caller = &request->caller;
+  HwSecurityMonitor *security = request->context->engine->security;
+  g_autoptr (GError) error = NULL;
+  g_autofree char *bus = NULL;
+
+  if (!hw_caller_has_ticket (caller) || hw_http_request_is_get (request) ||
+      hw_http_request_is_method (request, "OPTIONS"))
+    return TRUE;
+  bus = hw_http_request_dup_valid_bus (request);
+  g_set_error_literal (&error, HW_ERROR, HW_ERROR_NOT_AUTHORIZED,
+                       "a ticket can only read, with GET, HEAD or OPTIONS; use a token instead");
+  if (hw_http_request_is_below_bus (request, "topics") ||
+      (hw_http_request_is_events (request) && hw_http_request_is_method (request, "POST")))
+    hw_security_monitor_add_refusal (security, caller, bus, error, hw_clock_now ());
+  else
+    hw_security_monitor_add (security, HW_SECURITY_NOT_AUTHORIZED, caller->uid,
+                             caller->principal->name, bus, hw_clock_now ());
+  hw_http_request_answer_error (request, error);
+  return FALSE;
+}
+
 /* Returns: the fault of a segment, or NULL. A proxy that tidies up paths would see another bus than
  * headwayd does. Names of buses under `/session/` may have any byte, and are looked up as they are.
  * Generated clients encode the slashes of a topic, which cannot lead elsewhere because a topic
@@ -602,5 +629,5 @@ hw_http_entrance_pass (HwHttpRequest *request)
       answer_preflight (request);
       return FALSE;
     }
-  return identify (request, &credential) && check_path (request);
+  return identify (request, &credential) && check_method (request) && check_path (request);
 }

@@ -9,7 +9,7 @@ G_BEGIN_DECLS
  * hw_http_entrance_pass:
  *
  * Checks a request and fills in its caller: Host, Origin, CORS preflight, token or ticket or
- * process, and path, in the order of decision 50.
+ * process, the method of a ticket, and path, in the order of decision 50.
  *
  * Returns: FALSE if the request is answered.
  */

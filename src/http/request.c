@@ -185,6 +185,17 @@ hw_http_request_dup_segment (const HwHttpRequest *self, guint index)
   return text != NULL ? text : g_strdup (self->segments[index]);
 }
 
+char *
+hw_http_request_dup_valid_bus (const HwHttpRequest *self)
+{
+  g_autofree char *bus = NULL;
+
+  if (g_strcmp0 (self->segments[0], self->dialect->root) != 0 || self->segments[1] == NULL)
+    return NULL;
+  bus = hw_http_request_dup_segment (self, 1);
+  return hw_bus_name_check (bus, strlen (bus), NULL) ? g_steal_pointer (&bus) : NULL;
+}
+
 static gboolean
 matches_path (const char *pattern, char **segments)
 {
@@ -378,15 +389,16 @@ hw_http_request_check_validity (HwHttpRequest *self)
   if (self->caller.standing == NULL || self->caller.standing->validity == HW_VALID)
     return TRUE;
   hw_http_request_add_challenges (self);
-  hw_http_request_answer_text (self, 401, NULL,
-                               "the token expired or was revoked during the request");
+  hw_http_request_answer_text (self, 401, NULL, "the %s expired or was revoked during the request",
+                               hw_caller_has_ticket (&self->caller) ? "ticket" : "token");
   return FALSE;
 }
 
 static void
 pass_body (HwHttpRequest *self, const char *bytes, gsize length)
 {
-  if (!hw_http_request_check_validity (self))
+  /* No route that a ticket may use reads a body, which would take the share of its token. */
+  if (!hw_http_request_check_validity (self) || hw_caller_has_ticket (&self->caller))
     return;
   if (self->body == NULL)
     {
@@ -643,14 +655,26 @@ gboolean
 hw_http_request_check_unread (const HwHttpRequest *self, gsize length, GError **error)
 {
   const HwLedger *unread = self->context->unread;
-  HwShare share = { "bytes of unread answers", "the limit for HTTP", UNREAD_BYTES_MAX,
-                    unread->total };
+  gboolean has_ticket = hw_caller_has_ticket (&self->caller);
+  HwShare share = { .what = "bytes of unread answers",
+                    .setting = "the limit for HTTP",
+                    .max = UNREAD_BYTES_MAX };
+  guint32 account;
 
   if (length <= HW_HTTP_SMALL_ANSWER_MAX)
     return TRUE;
-  share.own = hw_ledger_get (unread, hw_caller_get_account (&self->caller));
+  account = hw_caller_get_account (&self->caller);
+  /* Other callers may exceed their share by one answer, but a ticket would take the reserve of its
+   * token that way. An answer that is larger than all that tickets may have is sent alone. */
+  if (has_ticket)
+    hw_claim_foresee (&(HwClaim){ 0 }, self->context->growing, account,
+                      MIN (length, hw_share_get_ticket_max (UNREAD_BYTES_MAX)), &share);
+  share.all += unread->total;
+  share.own += hw_ledger_get (unread, account);
   return share.own < UNREAD_BYTES_MIN ||
-         hw_share_check (&share, self->caller.may_all, HW_ERROR_UNAVAILABLE, error) ||
+         (has_ticket
+            ? hw_share_check_ticket (share, HW_ERROR_UNAVAILABLE, error)
+            : hw_share_check (&share, self->caller.may_all, HW_ERROR_UNAVAILABLE, error)) ||
          hw_holdings_blame (&unread->programs, HW_CULPRIT_CLIENT, "*", " bytes", error);
 }
 
@@ -666,8 +690,9 @@ hw_http_request_claim_room (const HwHttpRequest *self, HwClaim *claim, gsize len
   is_alone = share.own == length;
   share.all += unread->total;
   share.own += hw_ledger_get (unread, account);
-  if (is_alone ? !hw_http_request_check_unread (self, length, NULL)
-               : !hw_share_check (&share, self->caller.may_all, HW_ERROR_UNAVAILABLE, NULL))
+  if (is_alone || hw_caller_has_ticket (&self->caller)
+        ? !hw_http_request_check_unread (self, length, NULL)
+        : !hw_share_check (&share, self->caller.may_all, HW_ERROR_UNAVAILABLE, NULL))
     return FALSE;
   hw_claim_set (claim, self->context->growing, account, length);
   return TRUE;
@@ -786,10 +811,8 @@ hw_http_request_report (HwHttpRequest *self,
 {
   gboolean names_bus =
     kind == HW_SECURITY_PUBLISH_REFUSED || hw_http_request_is_below_bus (self, "topics");
-  g_autofree char *bus = names_bus ? hw_http_request_dup_segment (self, 1) : NULL;
+  g_autofree char *bus = names_bus ? hw_http_request_dup_valid_bus (self) : NULL;
 
-  if (bus != NULL && !hw_bus_name_check (bus, strlen (bus), NULL))
-    g_clear_pointer (&bus, g_free);
   hw_security_monitor_add_limit (self->context->engine->security, kind, self->caller.uid, principal,
                                  bus, detail, hw_clock_now ());
 }
@@ -822,9 +845,14 @@ void
 hw_http_request_answer_error (HwHttpRequest *self, const GError *error)
 {
   g_autoptr (GError) told = hw_culprits_disclose (self->context->engine, &self->caller, error);
-  GString *json = hw_error_json_begin (told, NULL);
   guint retry_after_s = get_retry_after (error);
+  GString *json;
 
+  /* The engine ends a long poll in the same way whether its secret or its permission has ended. */
+  if (g_error_matches (error, HW_ERROR, HW_ERROR_NOT_AUTHORIZED) &&
+      !hw_http_request_check_validity (self))
+    return;
+  json = hw_error_json_begin (told, NULL);
   if (retry_after_s > 0)
     g_string_append_printf (self->answer_headers, "Retry-After: %u\r\n", retry_after_s);
   g_string_append_c (json, '}');

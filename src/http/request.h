@@ -88,8 +88,8 @@ void hw_http_request_forget_query (HwHttpRequest *self);
 /* Whether the unread answers of the caller leave room for one of @length bytes. */
 gboolean hw_http_request_check_unread (const HwHttpRequest *self, gsize length, GError **error);
 /* Makes @claim one for an answer that will grow to at most @length bytes, if the unread answers
- * leave room for it and for all others that have such a claim. Only further such claims count it.
- */
+ * leave room for it and for all others that have such a claim. Only further such claims and the
+ * answers to tickets count it. */
 gboolean hw_http_request_claim_room (const HwHttpRequest *self, HwClaim *claim, gsize length);
 
 /* TRUE while somebody waits for the answer. */
@@ -105,6 +105,10 @@ gboolean hw_http_request_is_type (const HwHttpRequest *self, const char *type);
 /* The decoded segment @index of the path. One with U+0000 stays escaped, so that it is refused as a
  * name. (transfer full) */
 char *hw_http_request_dup_segment (const HwHttpRequest *self, guint index);
+
+/* Returns: (transfer full) (nullable): the bus that the path names, if that is a valid name and so
+ * fit for the journal. */
+char *hw_http_request_dup_valid_bus (const HwHttpRequest *self);
 
 /* @serve responds, now or later, or returns FALSE with the error to respond with. */
 typedef struct

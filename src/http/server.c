@@ -29,6 +29,7 @@ typedef struct
   GList link; /* in `strangers` until the connection has an account */
   HwClaim connection;
   HwClaim sockets;
+  HwStanding *standing; /* owned, nullable: of the caller that was charged last */
   gint64 accepted_us;
   GError *refusal; /* owned, nullable: the answer to its first request */
 } Place;
@@ -65,6 +66,7 @@ place_free (gpointer data)
 
   hw_claim_clear (&place->connection);
   hw_claim_clear (&place->sockets);
+  g_clear_pointer (&place->standing, hw_standing_unref);
   g_clear_error (&place->refusal);
   g_free (place);
 }
@@ -73,6 +75,16 @@ static gboolean
 is_stranger (const Place *place)
 {
   return place->connection.ledger == NULL;
+}
+
+/* Gives the room of @place back to its account. */
+static void
+make_stranger (HwHttpServer *self, Place *place)
+{
+  hw_claim_clear (&place->connection);
+  hw_claim_clear (&place->sockets);
+  g_clear_pointer (&place->standing, hw_standing_unref);
+  g_queue_push_tail_link (&self->strangers, &place->link);
 }
 
 static void
@@ -91,23 +103,13 @@ report_refusal (HwHttpServer *self, guint32 uid, const GError *refusal)
   report_limit (self, uid, told->message);
 }
 
-/* Tickets count for the token that issued them. They leave it a sixteenth of the limit, so that the
- * back end can still publish and issue tickets however many pages are open. */
 static gboolean
 check_reserve (
   HwShare share, const HwClaim *claim, const HwLedger *ledger, guint32 account, GError **error)
 {
-  guint64 reserve = share.max >= 4 ? MAX (share.max / 16, 1) : 0;
-
   hw_claim_foresee (claim, ledger, account, 1, &share);
-  share.own += reserve;
-  share.all += reserve;
-  if (hw_share_check (&share, FALSE, HW_ERROR_QUOTA_EXCEEDED, error))
-    return TRUE;
-  g_prefix_error (error,
-                  "tickets must leave %" G_GUINT64_FORMAT " %s for tokens and programs: ", reserve,
-                  share.what);
-  return hw_holdings_blame (&ledger->programs, HW_CULPRIT_CLIENT, "*", "", error);
+  return hw_share_check_ticket (share, HW_ERROR_QUOTA_EXCEEDED, error) ||
+         hw_holdings_blame (&ledger->programs, HW_CULPRIT_CLIENT, "*", "", error);
 }
 
 static gboolean
@@ -134,11 +136,15 @@ charge (
   guint32 account = hw_caller_get_account (caller);
 
   /* A proxy may send a ticket on a connection that it has used with the token. */
-  if (caller->standing != NULL && caller->standing->proof == HW_PROOF_TICKET &&
-      !check_ticket (self, place, &share, is_unix, account))
+  if (hw_caller_has_ticket (caller) && !check_ticket (self, place, &share, is_unix, account))
     {
       report_refusal (self, caller->uid, place->refusal);
       return;
+    }
+  if (place->standing != caller->standing)
+    {
+      g_clear_pointer (&place->standing, hw_standing_unref);
+      place->standing = hw_standing_ref (caller->standing);
     }
   if (!is_stranger (place) && place->connection.account == account)
     {
@@ -250,9 +256,7 @@ connection_identified (HwHttpConnection *connection, gpointer server)
                          self->context->engine->principals);
   if (!hw_caller_has_rights (&peer, self->context->engine))
     {
-      hw_claim_clear (&place->connection);
-      hw_claim_clear (&place->sockets);
-      g_queue_push_tail_link (&self->strangers, &place->link);
+      make_stranger (self, place);
       return;
     }
   charge (self, place, &peer, TRUE, 1);
@@ -311,11 +315,20 @@ tick (gpointer user_data)
   HwHttpServer *self = user_data;
   gint64 now_us = g_get_monotonic_time ();
   GHashTableIter iter;
-  gpointer connection;
+  gpointer connection, value;
 
   g_hash_table_iter_init (&iter, self->connections);
-  while (g_hash_table_iter_next (&iter, &connection, NULL))
-    hw_http_connection_check (connection, now_us);
+  while (g_hash_table_iter_next (&iter, &connection, &value))
+    {
+      Place *place = value;
+
+      hw_http_connection_check (connection, now_us);
+      /* The holder of a secret that has ended must not keep the room of its successor. A busy
+       * connection stays charged, because a stranger may be closed at any time. */
+      if (!is_stranger (place) && place->standing != NULL &&
+          place->standing->validity != HW_VALID && !hw_http_connection_is_busy (connection))
+        make_stranger (self, place);
+    }
   while (has_too_many_strangers (self))
     remove_stranger (self);
   return G_SOURCE_CONTINUE;

@@ -149,6 +149,21 @@ class LookupTest(ClusterCase):
         wait_until(lambda: self.b.ask("GET")[0] == 200, "the bus")
 
     @long
+    def test_tickets_leave_their_token_room_to_wait(self):
+        self.create("jobs")
+        token = self.b.shell("headway token create t --allow='subscribe jobs'").strip()
+        order = {"bus": "jobs", "origin": "http://localhost"}
+        ticket = self.b.request("POST", "/tickets", order, Authorization=f"Bearer {token}")[1]
+        with self.stalled_database():
+            self.b.daemon.process.send_signal(signal.SIGSTOP)
+            waiting = [self.send("jobs", ticket["ticket"]) for _ in range(512)]
+            self.b.daemon.process.send_signal(signal.SIGCONT)
+            self.assertTrue(select.select(waiting, [], [], 30)[0])
+            began = time.monotonic()
+            self.assertIn(b" 404 ", self.send("jobs", token).recv(99))
+            self.assertGreaterEqual(time.monotonic() - began, 1)
+
+    @long
     def test_a_history_names_the_database_that_is_away(self):
         self.create("jobs")
         self.b.call("GET")

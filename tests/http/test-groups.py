@@ -184,7 +184,7 @@ class RouteTest(GroupCase):
         self.ask("POST", f"{GROUP}/failed/discard", {"all": True}, 403, Authorization=worker)
         waiting = self.begin(f"{GROUP}/take", "", Authorization=worker)
         self.shell("headway token revoke work")
-        self.assertEqual(waiting.getresponse().status, 403)
+        self.assertEqual(waiting.getresponse().status, 401)
 
 
 class WaitTest(GroupCase):

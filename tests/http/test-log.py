@@ -241,7 +241,7 @@ class WaitTest(LogCase):
         )
         self.shell("headway token revoke reader")
         self.publish("secret")
-        self.assertIn(poll.getresponse().status, (401, 403))
+        self.assertEqual(poll.getresponse().status, 401)
 
     def test_a_loop_over_next_gets_every_event_once_across_restarts(self):
         self.ask("PUT", "/bus/b", {"storage": "durable", "ringSize": 50}, 201)

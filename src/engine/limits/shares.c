@@ -31,6 +31,33 @@ hw_share_check (const HwShare *self, gboolean may_all, HwError code, GError **er
   return FALSE;
 }
 
+static guint64
+get_token_reserve (guint64 max)
+{
+  return max >= 4 ? MAX (max / 16, 1) : 0;
+}
+
+gboolean
+hw_share_check_ticket (HwShare self, HwError code, GError **error)
+{
+  guint64 reserve = get_token_reserve (self.max);
+
+  self.own += reserve;
+  self.all += reserve;
+  if (hw_share_check (&self, FALSE, code, error))
+    return TRUE;
+  g_prefix_error (error,
+                  "tickets must leave %" G_GUINT64_FORMAT " %s for tokens and programs: ", reserve,
+                  self.what);
+  return FALSE;
+}
+
+guint64
+hw_share_get_ticket_max (guint64 max)
+{
+  return max / 2 - get_token_reserve (max);
+}
+
 /* --- Ledgers --------------------------------------------------------------------------------- */
 
 /* Each bus has several ledgers, and most are never used. Those share this empty table. */

@@ -22,6 +22,11 @@ typedef struct
 /* An account may have half, and none of the last eighth. @may_all: the caller may have everything.
  * FALSE with @code. */
 gboolean hw_share_check (const HwShare *self, gboolean may_all, HwError code, GError **error);
+/* The same for a ticket, which counts for the account of its token. Tickets leave a sixteenth of
+ * the limit, so that the back end that has issued them keeps working whatever its visitors do. */
+gboolean hw_share_check_ticket (HwShare self, HwError code, GError **error);
+/* Returns: the most that the tickets of one account can have under the limit @max. */
+guint64 hw_share_get_ticket_max (guint64 max);
 
 /* A ledger knows how much of one thing each account has. Counted by references. */
 typedef struct
