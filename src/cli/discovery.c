@@ -77,17 +77,25 @@ has_owner (const char *message_bus)
  * again at the end, because the D-Bus name may have no owner only because headwayd is stopping, and
  * headwayd releases the lock before the name. */
 static gboolean
-runs_elsewhere (const char *socket_path, const char *message_bus, const char *users_bus)
+runs_elsewhere (const char *socket_path, const char *message_bus)
 {
+  /* A headwayd without D-Bus has the lock of the empty address, but is on no message bus. */
+  return hw_serving_is_marked (socket_path, NULL) &&
+         (*message_bus == '\0' ||
+          (!hw_serving_is_marked (socket_path, message_bus) && !has_owner (message_bus))) &&
+         hw_serving_is_marked (socket_path, NULL);
+}
+
+/* Whether a headwayd without D-Bus serves @runtime_dir, while @message_bus belongs to another
+ * directory. That is the setup of a test, so the owner of the D-Bus name would be the user's real
+ * headwayd. @users_bus: the message bus of @runtime_dir. */
+static gboolean
+has_own_headwayd (const char *runtime_dir, const char *message_bus, const char *users_bus)
+{
+  g_autofree char *socket_path = g_build_filename (runtime_dir, "headway", "http.sock", NULL);
   g_autofree char *path = dup_socket_path (message_bus);
 
-  /* A headwayd without D-Bus has the lock of the empty address. If the message bus is not that of
-   * its runtime directory, as in a test, the owner of the name there is the user's real one. */
-  if ((path == NULL || !is_same_file (path, users_bus)) && hw_serving_is_marked (socket_path, ""))
-    return TRUE;
-  return hw_serving_is_marked (socket_path, NULL) &&
-         !hw_serving_is_marked (socket_path, message_bus) && !has_owner (message_bus) &&
-         hw_serving_is_marked (socket_path, NULL);
+  return path != NULL && !is_same_file (path, users_bus) && hw_serving_is_marked (socket_path, "");
 }
 
 /* Whether @address may name the private message bus of a test, whose commands must not reach the
@@ -130,7 +138,8 @@ hw_cli_find_session (HwCli *cli, gboolean needs_dbus)
   if (address == NULL && g_file_test (bus, G_FILE_TEST_EXISTS))
     address = cli->bus_address = g_strconcat ("unix:path=", escaped_bus, NULL);
   socket_path = cli->use_session || needs_dbus ? NULL : find_socket (folder);
-  if (socket_path != NULL && (address == NULL || runs_elsewhere (socket_path, address, bus)))
+  if (socket_path != NULL && (address == NULL || has_own_headwayd (folder, address, bus) ||
+                              runs_elsewhere (socket_path, address)))
     {
       g_autofree char *escaped = g_uri_escape_string (socket_path, "/", FALSE);
 

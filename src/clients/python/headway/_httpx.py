@@ -106,8 +106,6 @@ class ProxiedConnection(Connection):
 def _cancel_until_done(task: asyncio.Task[Any]) -> None:
     if task.cancel():
         task.get_loop().call_later(CANCEL_PAUSE, _cancel_until_done, task)
-    elif not task.cancelled():
-        task.exception()  # asyncio would log an error that nobody has retrieved
 
 
 class AsyncConnection:
@@ -149,6 +147,8 @@ class AsyncConnection:
         try:
             await asyncio.wait([task])
         except asyncio.CancelledError:
+            # asyncio would log an error that nobody has retrieved.
+            task.add_done_callback(lambda done: done.cancelled() or done.exception())
             _cancel_until_done(task)
             await asyncio.wait([task])  # a cancel scope of anyio 3 would get stuck in gather()
             raise
