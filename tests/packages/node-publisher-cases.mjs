@@ -2,6 +2,7 @@
 // client.publisher(). test-node.py runs these as it does those of node-cases.mjs.
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
+import { subscribe } from 'node:diagnostics_channel';
 import { PassThrough } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 
@@ -101,6 +102,114 @@ export async function aPublisherRefusesWhatItCannotSend(bus) {
   await publisher.pipe('t', []);
   await publisher.close();
   assert.equal(await client.position(bus), '0');
+}
+
+/** The keys that the proxy has seen, with a letter in place of each prefix. */
+function keysOf({ requests }) {
+  const keys = requests.map(({ headers }) => headers['idempotency-key'].split('.'));
+  const prefixes = [...new Set(keys.map(([prefix]) => prefix))];
+  return keys.map(([prefix, number]) => 'abcdefgh'[prefixes.indexOf(prefix)] + number).join(' ');
+}
+
+export async function eachPublisherChainsItsKeys(bus) {
+  const proxy = await startProxy();
+  const [first, second] = range(2).map(() => proxy.client.publisher(bus));
+  // Neither a pause nor a batch that is dropped before its first request ends the chain.
+  proxy.faults.push(answer(429, '{"error":"slow","code":"rate_limited","retryAfterMs":1}'));
+  for (const publisher of [first, first, second]) await publisher.pipe('t', [1]);
+  const stop = new AbortController();
+  function* aborting() {
+    yield 0;
+    stop.abort();
+  }
+  await assert.rejects(first.pipe('t', aborting(), { signal: stop.signal }));
+  await first.flush();
+  await first.pipe('t', [1]);
+  assert.equal(keysOf(proxy), 'a0 a0 a1 b0 a2');
+  await proxy.client.publish(bus, 't', 1, { key: 'own.1' });
+  const preferences = proxy.requests.map(({ headers }) => headers.prefer);
+  assert.deepEqual(preferences, [...Array(5).fill('chained-keys'), undefined]);
+}
+
+export async function aChainEndsWithABatchThatFailedOrWasInDoubt(bus) {
+  const [refuse, pass] = [answer(413), (_response, pass) => pass()];
+  for (const [faults, keys] of [
+    [[loseAnswer], 'a0 a1 a1 b0 b1'],
+    [[answer(502)], 'a0 a1 a1 b0 b1'],
+    [[answer(401)], 'a0 a1 b0 b1'],
+    [[refuse], 'a0 a1 a1 a2 a3 a4'],
+    [[refuse, refuse], 'a0 a1 a1 a1 b0 b1'],
+    [[refuse, pass, refuse], 'a0 a1 a1 a2 b0 b1'],
+    [[answer(502), refuse], 'a0 a1 a1 a1 b0 b1 b2'],
+  ]) {
+    const proxy = await startProxy();
+    const publisher = proxy.client.publisher(bus);
+    await publisher.pipe('t', [0]);
+    proxy.faults.push(...faults);
+    await Promise.allSettled([publisher.pipe('t', [1]), publisher.pipe('t', [2])]);
+    for (const number of [3, 4]) await publisher.pipe('t', [number]);
+    assert.equal(keysOf(proxy), keys);
+  }
+}
+
+export async function aLateCopyOfABatchIsNotPublishedAgain(bus) {
+  const proxy = await startProxy();
+  const publisher = proxy.client.publisher(bus);
+  for (const number of range(6)) {
+    if (number === 2) proxy.faults.push(loseAnswer);
+    await publisher.pipe('t', [number]);
+  }
+  for (const { path, headers, body } of proxy.requests.splice(0)) {
+    const names = ['content-type', 'idempotency-key', 'prefer'];
+    const copy = { method: 'POST', body, headers: names.map((name) => [name, headers[name]]) };
+    const reply = await (await fetch(proxy.address + path, copy)).json();
+    assert.ok(reply.duplicate || reply.code === 'key_reused', JSON.stringify(reply));
+  }
+  assert.deepEqual(await stored(bus), range(6));
+}
+
+/** Counts the connections of this process, and returns a function that sends `count` batches. */
+function startCrowd(bus, count) {
+  const sockets = { opened: 0, expired: 0, open: new Set() };
+  subscribe('net.client.socket', ({ socket }) => {
+    socket.on('connect', () => sockets.open.add(socket) && sockets.opened++);
+    socket.on('timeout', () => sockets.expired++);
+    socket.on('close', () => sockets.open.delete(socket));
+  });
+  const publishers = range(count).map(() => client.publisher(bus));
+  return [sockets, () => Promise.all(publishers.map((each) => each.pipe('t', [1])))];
+}
+
+async function checkThatConnectionsAreKept(bus, count) {
+  const [sockets, sendAll] = startCrowd(bus, count);
+  const listWhatKeepsAlive = () =>
+    process.getActiveResourcesInfo().filter((name) => /PipeWrap|Timeout/.test(name));
+  const before = listWhatKeepsAlive();
+  for (let round = 0; round < 4; round++) await sendAll();
+  // On a busy machine, a round can last until an idle connection expires.
+  assert.ok(sockets.opened > 64 && sockets.opened <= count + sockets.expired, `${sockets.opened}`);
+  assert.deepEqual(listWhatKeepsAlive(), before);
+  client.close();
+  await until(() => sockets.open.size === 0);
+  assert.equal(parseInt(await client.position(bus)), 4 * count);
+}
+
+export async function publishersKeepTheirConnectionsButNotTheProcess(bus) {
+  await checkThatConnectionsAreKept(bus, 150);
+}
+
+// @long
+export async function aThousandPublishersKeepTheirConnections(bus) {
+  await checkThatConnectionsAreKept(bus, 1000);
+}
+
+// @long
+export async function theConnectionsOfABurstAreClosedFirst(bus) {
+  const [sockets, sendAll] = startCrowd(bus, 150);
+  await sendAll();
+  assert.ok(sockets.opened > 64);
+  await until(() => sockets.open.size <= 64);
+  assert.equal(sockets.open.size, 64);
 }
 
 export async function aBatchInDoubtIsResentUnchanged(bus) {

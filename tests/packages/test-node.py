@@ -375,6 +375,26 @@ class Publishing(rig.Case):
         program.process.terminate()
         self.finish(program)
 
+    def test_no_batch_uses_a_connection_that_was_closed_while_the_program_was_blocked(self):
+        self.start_daemon().call("PUT", "/bus/b", {"storage": "durable"})
+        program = self.node(
+            """import { existsSync, writeSync } from 'node:fs';
+            const impatient = new client.constructor({ retryMs: 0 });
+            const publishers = range(300).map(() => impatient.publisher('b'));
+            const sendAll = () => Promise.all(publishers.map((each) => each.pipe('t', [1])));
+            await sendAll();
+            writeSync(1, 'blocked\\n');
+            const cell = new Int32Array(new SharedArrayBuffer(4));
+            do Atomics.wait(cell, 0, 0, 200); while (!existsSync(process.env.RESTARTED));
+            await sendAll();
+            assert.equal((await stored()).length, 600);""",
+            RESTARTED=f"{self.folder}/restarted",
+        )
+        program.wait_lines(1)
+        self.daemon.restart(signal.SIGKILL)
+        write(f"{self.folder}/restarted", "")
+        self.finish(program)
+
     def test_a_rate_limit_splits_a_batch_and_is_waited_out(self):
         self.start_daemon("--set=principal-events-per-second=100")
         code = """const proxy = await startProxy({ retryMs: 0 });

@@ -4,6 +4,7 @@
 // process alive.
 import http from 'node:http';
 import https from 'node:https';
+import type { Socket } from 'node:net';
 
 import {
   type Address,
@@ -33,8 +34,18 @@ const IDLE_MS = 25_000;
  * event loop may have been blocked and have missed that one of them was closed.
  */
 export const FRESH_MS = 100;
-/** How many idle connections are kept. */
+/** How many calls of a client run at once, and how many connections are kept for IDLE_MS. */
 export const POOL_SIZE = 64;
+/**
+ * Each batch in progress has a connection of its own, and one commit answers many batches at once.
+ * So this many idle connections are kept for the next batches.
+ */
+const IDLE_CONNECTIONS_MAX = 1024;
+/**
+ * The idle connections beyond POOL_SIZE are closed after this time, because they count toward the
+ * quota of the token, which other processes may share, and toward the open files of both sides.
+ */
+const SURPLUS_IDLE_MS = 5000;
 
 /** Errors from connecting that do not go away by waiting. TLS errors are permanent too. */
 const LASTING_ERRORS = ['EACCES', 'EPERM', 'EPROTO', 'EINVAL', 'ENOTDIR', 'ENOTSOCK'];
@@ -225,7 +236,7 @@ export class Transport {
       timeout: IDLE_MS,
       noDelay: true,
       autoSelectFamily: true,
-      maxFreeSockets: POOL_SIZE,
+      maxFreeSockets: IDLE_CONNECTIONS_MAX,
     };
     const ca = (this.authorities = caFile === undefined ? undefined : readAuthorities(caFile));
     const { isTls, target } = this.address;
@@ -235,6 +246,12 @@ export class Transport {
         this.address = parseAddress(UNIX_SCHEME + path);
       });
     else this.#agent = isTls ? new https.Agent({ ...options, ca }) : new http.Agent(options);
+    // The agent's own listener has already put the socket into the pool and set its timeout.
+    this.#agent.on('free', (socket: Socket) => {
+      const [idle = []] = Object.values(this.#agent.freeSockets);
+      if (idle.length > POOL_SIZE && idle.at(-1) === socket)
+        socket.setTimeout(Math.min(socket.timeout ?? IDLE_MS, SURPLUS_IDLE_MS));
+    });
   }
 
   /** The caller must close the exchange. */
