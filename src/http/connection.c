@@ -651,6 +651,15 @@ hw_http_connection_is_busy (const HwHttpConnection *self)
 }
 
 void
+hw_http_connection_drop_unread (HwHttpConnection *self)
+{
+  if (self->unread.ledger == NULL)
+    return;
+  self->is_late = TRUE;
+  hw_http_connection_wake (self);
+}
+
+void
 hw_http_connection_check (HwHttpConnection *self, gint64 now_us)
 {
   struct pollfd watched = { .fd = self->fd };

@@ -63,6 +63,8 @@ HwStanding *hw_http_connection_get_standing (const HwHttpConnection *self);
 
 /* Whether a request waits for its answer, or an event stream has taken the socket. */
 gboolean hw_http_connection_is_busy (const HwHttpConnection *self);
+/* Ends the connection in the next turn of the main loop if it has a large answer that is unread. */
+void hw_http_connection_drop_unread (HwHttpConnection *self);
 
 /* Takes a turn at once. The caller holds a reference, because `closed` may come. */
 void hw_http_connection_read_now (HwHttpConnection *self);

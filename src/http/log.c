@@ -222,19 +222,14 @@ static gboolean
 claim_events (Page *self, GError **error)
 {
   HwHttpRequest *request = self->request;
-  guint32 account = hw_caller_get_account (&request->caller);
-  guint64 reserved = self->growth.amount + self->unread.amount;
 
   if (self->events->len <= HW_HTTP_SMALL_ANSWER_MAX)
     return TRUE;
   hw_claim_clear (&self->unread);
-  /* The events use up the room that was reserved for them, so that they do not count twice. */
-  if (self->growth.ledger != NULL)
-    hw_claim_set (&self->growth, request->context->growing, account,
-                  reserved - MIN (reserved, self->events->len));
   if (!hw_http_request_check_unread (request, self->events->len, error))
     return FALSE;
-  hw_claim_set (&self->unread, request->context->unread, account, self->events->len);
+  hw_claim_set (&self->unread, request->context->unread, hw_caller_get_account (&request->caller),
+                self->events->len);
   hw_claim_name (&self->unread, request->caller.principal);
   return TRUE;
 }

@@ -20,6 +20,9 @@
 /* All callers share so many bytes of unread answers, but each can always have the minimum. */
 #define UNREAD_BYTES_MAX (128 * 1024 * 1024)
 #define UNREAD_BYTES_MIN (2 * 1024 * 1024)
+/* Beyond this, the pages of an account's tickets wait. That leaves room for their other answers,
+ * which cannot wait and would be refused. */
+#define TICKET_PAGES_BYTES_MAX (40 * 1024 * 1024)
 
 #define CONTENT_TYPE "application/json; charset=utf-8"
 
@@ -397,17 +400,22 @@ hw_http_request_check_validity (HwHttpRequest *self)
 static void
 pass_body (HwHttpRequest *self, const char *bytes, gsize length)
 {
-  /* No route that a ticket may use reads a body, which would take the share of its token. */
-  if (!hw_http_request_check_validity (self) || hw_caller_has_ticket (&self->caller))
+  if (!hw_http_request_check_validity (self))
     return;
   if (self->body == NULL)
     {
       self->klass->chunk (self, bytes, length);
       return;
     }
-  if (self->body->len + length > self->body_max)
+  if (self->body->len + self->n_discarded + length > self->body_max)
     {
       answer_too_large (self);
+      return;
+    }
+  /* No route that a ticket may use needs a body, which would take the share of its token. */
+  if (hw_caller_has_ticket (&self->caller))
+    {
+      self->n_discarded += length;
       return;
     }
   if (!hw_http_request_charge (self, self->body->len + length))
@@ -651,30 +659,34 @@ hw_http_request_answer_file (HwHttpRequest *self,
   hw_http_request_answer_raw (self, head);
 }
 
+static gboolean
+check_unread_share (const HwHttpRequest *self, const HwShare *share, GError **error)
+{
+  if (share->own < UNREAD_BYTES_MIN)
+    return TRUE;
+  if (hw_caller_has_ticket (&self->caller))
+    return hw_share_check_ticket (*share, HW_ERROR_UNAVAILABLE, error);
+  return hw_share_check (share, self->caller.may_all, HW_ERROR_UNAVAILABLE, error);
+}
+
 gboolean
 hw_http_request_check_unread (const HwHttpRequest *self, gsize length, GError **error)
 {
   const HwLedger *unread = self->context->unread;
-  gboolean has_ticket = hw_caller_has_ticket (&self->caller);
   HwShare share = { .what = "bytes of unread answers",
                     .setting = "the limit for HTTP",
                     .max = UNREAD_BYTES_MAX };
-  guint32 account;
+  gsize counted = 0;
 
   if (length <= HW_HTTP_SMALL_ANSWER_MAX)
     return TRUE;
-  account = hw_caller_get_account (&self->caller);
   /* Other callers may exceed their share by one answer, but a ticket would take the reserve of its
    * token that way. An answer that is larger than all that tickets may have is sent alone. */
-  if (has_ticket)
-    hw_claim_foresee (&(HwClaim){ 0 }, self->context->growing, account,
-                      MIN (length, hw_share_get_ticket_max (UNREAD_BYTES_MAX)), &share);
-  share.all += unread->total;
-  share.own += hw_ledger_get (unread, account);
-  return share.own < UNREAD_BYTES_MIN ||
-         (has_ticket
-            ? hw_share_check_ticket (share, HW_ERROR_UNAVAILABLE, error)
-            : hw_share_check (&share, self->caller.may_all, HW_ERROR_UNAVAILABLE, error)) ||
+  if (hw_caller_has_ticket (&self->caller))
+    counted = MIN (length, hw_share_get_ticket_max (UNREAD_BYTES_MAX));
+  hw_claim_foresee (&(HwClaim){ 0 }, unread, hw_caller_get_account (&self->caller), counted,
+                    &share);
+  return check_unread_share (self, &share, error) ||
          hw_holdings_blame (&unread->programs, HW_CULPRIT_CLIENT, "*", " bytes", error);
 }
 
@@ -684,15 +696,17 @@ hw_http_request_claim_room (const HwHttpRequest *self, HwClaim *claim, gsize len
   const HwLedger *unread = self->context->unread;
   guint32 account = hw_caller_get_account (&self->caller);
   HwShare share = { .max = UNREAD_BYTES_MAX };
+  gboolean has_ticket = hw_caller_has_ticket (&self->caller);
   gboolean is_alone;
 
   hw_claim_foresee (claim, self->context->growing, account, length, &share);
   is_alone = share.own == length;
   share.all += unread->total;
   share.own += hw_ledger_get (unread, account);
-  if (is_alone || hw_caller_has_ticket (&self->caller)
-        ? !hw_http_request_check_unread (self, length, NULL)
-        : !hw_share_check (&share, self->caller.may_all, HW_ERROR_UNAVAILABLE, NULL))
+  if (has_ticket && share.own > TICKET_PAGES_BYTES_MAX)
+    return FALSE;
+  if (is_alone ? !hw_http_request_check_unread (self, length, NULL)
+               : !check_unread_share (self, &share, NULL))
     return FALSE;
   hw_claim_set (claim, self->context->growing, account, length);
   return TRUE;

@@ -65,6 +65,7 @@ struct _HwHttpRequest
   GDestroyNotify free_data;        /* nullable */
   GByteArray *body;                /* owned, nullable: for hw_http_request_collect() */
   gsize body_max;
+  gsize n_discarded;        /* bytes of the body that are not in `body` */
   gboolean is_event_body;   /* `body_max` derives from event-max-bytes */
   guint64 n_packed;         /* bytes given to `unpacker` */
   HwHttpUnpacker *unpacker; /* owned, nullable: the route gets the body through it */
@@ -88,8 +89,8 @@ void hw_http_request_forget_query (HwHttpRequest *self);
 /* Whether the unread answers of the caller leave room for one of @length bytes. */
 gboolean hw_http_request_check_unread (const HwHttpRequest *self, gsize length, GError **error);
 /* Makes @claim one for an answer that will grow to at most @length bytes, if the unread answers
- * leave room for it and for all others that have such a claim. Only further such claims and the
- * answers to tickets count it. */
+ * leave room for it and for all others that have such a claim. Only further such claims count it.
+ */
 gboolean hw_http_request_claim_room (const HwHttpRequest *self, HwClaim *claim, gsize length);
 
 /* TRUE while somebody waits for the answer. */

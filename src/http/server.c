@@ -309,25 +309,33 @@ remove_stranger (HwHttpServer *self)
   hw_http_connection_unref (oldest);
 }
 
+/* The holder of a secret that has ended must not keep the room of its successor. A busy connection
+ * stays charged, because a stranger may be closed at any time. */
+static void
+check_secret (HwHttpServer *self, HwHttpConnection *connection, Place *place)
+{
+  if (is_stranger (place) || place->standing == NULL || place->standing->validity == HW_VALID ||
+      hw_http_connection_is_busy (connection))
+    return;
+  /* Tickets expire all the time, so an answer that was due before the expiry may still be read. */
+  if (place->standing->validity == HW_REVOKED)
+    hw_http_connection_drop_unread (connection);
+  make_stranger (self, place);
+}
+
 static gboolean
 tick (gpointer user_data)
 {
   HwHttpServer *self = user_data;
   gint64 now_us = g_get_monotonic_time ();
   GHashTableIter iter;
-  gpointer connection, value;
+  gpointer connection, place;
 
   g_hash_table_iter_init (&iter, self->connections);
-  while (g_hash_table_iter_next (&iter, &connection, &value))
+  while (g_hash_table_iter_next (&iter, &connection, &place))
     {
-      Place *place = value;
-
       hw_http_connection_check (connection, now_us);
-      /* The holder of a secret that has ended must not keep the room of its successor. A busy
-       * connection stays charged, because a stranger may be closed at any time. */
-      if (!is_stranger (place) && place->standing != NULL &&
-          place->standing->validity != HW_VALID && !hw_http_connection_is_busy (connection))
-        make_stranger (self, place);
+      check_secret (self, connection, place);
     }
   while (has_too_many_strangers (self))
     remove_stranger (self);

@@ -8,6 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from daemon_harness import ask, main, read_text, wait_until
 from support import IS_LONG, long
+from timing import stretched
 from visitor_case import BUS, ORIGIN, VisitorCase, read_answer
 
 
@@ -52,6 +53,11 @@ class Methods(VisitorCase):
         plain = read_answer(self.visit("GET", f"/bus/{BUS}/groups"))
         self.assertEqual(read_answer(peer).read(), plain.read())
 
+    def test_the_body_of_a_get_has_its_usual_limit(self):
+        peer = self.visit("GET", f"/bus/{BUS}/groups", "Transfer-Encoding: chunked")
+        peer.sendall(b"80001\r\n" + b" " * 0x80001)
+        self.assertEqual(read_answer(peer).status, 413)
+
     def test_a_ticket_does_not_end_the_presence_of_its_token(self):
         self.call("PUT", "/presences/p")
         self.call("POST", "/bus/status/topics/on?retain=1&transient=1&presence=p", 1)
@@ -80,6 +86,24 @@ class UnreadAnswers(VisitorCase):
         peers = [self.visit("GET", f"/bus/{BUS}/log") for _ in range(70)]
         with ThreadPoolExecutor(len(peers)) as pool:
             self.assertEqual(set(pool.map(read, peers)), {100})
+
+    def test_pages_that_wait_leave_room_for_the_values(self):
+        self.fill_bus()
+        for _ in range(70):
+            self.visit("GET", f"/bus/{BUS}/log")
+        self.wait_until_idle()
+        self.assertEqual(read_answer(self.visit("GET", f"/bus/{BUS}/values")).status, 200)
+
+    def test_a_revoked_secret_gives_them_back(self):
+        self.fill_bus()
+        request = "GET", f"/bus/{BUS}/values", None, {"Authorization": f"Bearer {self.token}"}
+        for _ in range(70):
+            connection = self.enterContext(contextlib.closing(self.daemon.http()))
+            connection.request(*request)
+            select.select([connection.sock], [], [])
+        self.assertEqual(self.ask(*request[:2])[0], 503)
+        self.token = self.as_owner("POST", "/tokens/web/renew")["token"]
+        wait_until(lambda: self.ask(*request[:2])[0] == 200, "room for the new secret", 15)
 
     def test_tickets_leave_the_minimum_when_others_fill_the_pool(self):
         self.fill_bus()
@@ -153,18 +177,21 @@ class EndedSecrets(VisitorCase):
         self.hold_connections(16, "/bus", Authorization=f"Bearer {self.token}")
 
     def test_an_expired_ticket_gives_way_to_others(self):
-        brief = self.make_ticket(expires="3s")
+        brief = self.make_ticket(expires="8s")
         held = self.hold_connections(1, f"/bus?ticket={brief}", Origin=ORIGIN)
         self.hold_connections(13, f"/bus?ticket={self.ticket}", Origin=ORIGIN)
-        wait_until(lambda: read_answer(self.visit("GET", "/bus")).status == 200, "room", 15)
+        wait_until(lambda: read_answer(self.visit("GET", "/bus")).status == 200, "room", 25)
         self.assertEqual(ask(held[0], "GET", f"/bus?ticket={brief}", Origin=ORIGIN)[0], 401)
 
-    def test_a_long_poll_gets_401_when_its_ticket_expires(self):
-        brief = self.make_ticket(expires="1s")
-        answer = read_answer(self.visit("GET", f"/bus/{BUS}/log?wait=25", ticket=brief))
+    @stretched
+    def test_a_long_poll_gets_401_when_its_ticket_expires(self, stretch):
+        brief = self.make_ticket(expires=f"{round(2 * stretch)}s")
+        answer = read_answer(self.visit("GET", f"/bus/{BUS}/log?wait=60", ticket=brief))
         self.assertEqual(answer.status, 401)
         self.assertEqual(answer.headers["Access-Control-Allow-Origin"], ORIGIN)
-        self.assertIn("the ticket", json.load(answer)["error"])
+        self.assertIn(
+            "the ticket expired or was revoked during the request", json.load(answer)["error"]
+        )
 
     def test_long_polls_get_401_when_their_token_is_renewed(self):
         headers = {"Authorization": f"Bearer {self.token}", "Content-Type": "application/json"}
