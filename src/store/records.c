@@ -168,6 +168,10 @@ void
 hw_log_records_put_batch (HwLogRecords *self, const HwBatch *batch, guint64 first_id)
 {
   hw_keys_save (batch, first_id, hw_log_records_put_key, self);
+  /* The number 0 stands for the database of a cluster. It keeps each key until it expires, because
+   * a late copy can reach a machine that has not seen the chain. */
+  if (batch->is_chained && self->number > 0)
+    hw_keys_delete_predecessor (batch, hw_log_records_put_key, self);
   if (batch->schedule.ends_record != NULL)
     hw_log_records_put_attached (batch->schedule.ends_record,
                                  g_strdup (batch->schedule.next_record), self);

@@ -26,27 +26,27 @@ programs += {'daemon-tokens': test_env, 'daemon-declared': test_env, 'daemon-sha
 programs += {'daemon-upgrade': test_env, 'daemon-wear': test_env, 'daemon-gsettings': test_env, 'daemon-handlers': test_env}
 programs += {'daemon-full-of-keys': test_env, 'daemon-addresses': test_env, 'daemon-programs': test_env}
 programs += {'daemon-culprits': test_env, 'daemon-machine': test_env, 'daemon-reserve': test_env, 'daemon-stalls': test_env}
-programs += {'daemon-tickets': test_env, 'daemon-visitor': test_env}
+programs += {'daemon-chained-keys': test_env, 'daemon-tickets': test_env, 'daemon-visitor': test_env}
 # The library of a sanitizer must come first, so that no other one can be preloaded.
 if get_option('b_sanitize') == 'none'
   failing_disk = shared_module('failing-disk', 'disk.c', dependencies: cc.find_library('dl'))
   suspend = shared_module('suspend', 'suspend.c')
   disk_env = test_env
   disk_env.set('HEADWAY_FAILING_DISK', failing_disk.full_path())
-  programs += {'daemon-disk': disk_env}
+  programs += {'daemon-chained-keys': disk_env, 'daemon-disk': disk_env}
   # A sanitizer needs memory of its own, and these programs measure memory.
   programs += {'daemon-buffers': test_env, 'daemon-slow': test_env}
 endif
 
 suites = {}
-foreach name : ['access', 'addresses', 'buffers', 'declared', 'disk', 'full-of-keys', 'group-metrics', 'handlers', 'machine', 'page', 'reserve', 'shares', 'start', 'tickets', 'tokens', 'visitor', 'watch', 'wear']
+foreach name : ['access', 'addresses', 'buffers', 'chained-keys', 'declared', 'disk', 'full-of-keys', 'group-metrics', 'handlers', 'machine', 'page', 'reserve', 'shares', 'start', 'tickets', 'tokens', 'visitor', 'watch', 'wear']
   suites += {'daemon-' + name: extended_integration}
 endforeach
 foreach name, env : programs
   test(name, python,
     args: files('test-' + name + '.py'),
     env: env,
-    depends: [daemon_files, command_files, name == 'daemon-disk' ? failing_disk : []],
+    depends: [daemon_files, command_files, get_variable('failing_disk', [])],
     suite: suites.get(name, 'integration'),
     protocol: 'tap',
     timeout: 180,
@@ -110,7 +110,7 @@ endif
 
 durable_env = long_env
 durable_env.set('HEADWAY_CRASHES', '200')
-foreach name : ['durable', 'shares', 'start', 'storage', 'tickets', 'tokens', 'visitor', 'wear']
+foreach name : ['chained-keys', 'durable', 'shares', 'start', 'storage', 'tickets', 'tokens', 'visitor', 'wear']
   test('daemon-' + name + '-long', python,
     args: files('test-daemon-' + name + '.py'),
     env: name == 'durable' ? durable_env : long_env,

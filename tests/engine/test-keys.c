@@ -16,6 +16,7 @@ typedef struct
   HwKeys *keys;                 /* owned */
   HwPrincipalTable *principals; /* owned */
   HwInstant now;
+  gboolean is_chained; /* for the batches that are made from now on */
 } Fixture;
 
 static void
@@ -57,6 +58,7 @@ make (Fixture *self, const char *key, const char *principal, const char *data, T
 
   hw_batch_add (batch, test_event (who, data));
   batch->key = g_strdup (key);
+  batch->is_chained = self->is_chained;
   return batch;
 }
 
@@ -403,6 +405,251 @@ test_keys_of_another_account_hide_none (void)
     g_assert_cmpint (try_key (&crowd, 0, 6, i, 121), ==, REPEATED);
 }
 
+/* --- Chains ---------------------------------------------------------------------------------- */
+
+/* Returns: the outcome of a publish of @principal. A refusal must have @code. */
+static Outcome
+try_as (Fixture *self, const char *principal, const char *key, int code)
+{
+  g_auto (TestResult) result = { 0 };
+  HwBatch *batch = claim (self, key, principal, "1", &result);
+
+  if (batch != NULL)
+    {
+      publish (batch, 7);
+      return PUBLISHED;
+    }
+  if (result.error == NULL)
+    return REPEATED;
+  g_assert_error (result.error, HW_ERROR, code);
+  return REFUSED;
+}
+
+#define assert_outcome(fixture, key, outcome)                                                      \
+  g_assert_cmpint (try_as (fixture, "alice", key, HW_ERROR_KEY_REUSED), ==, outcome)
+
+static void
+test_a_key_replaces_only_its_predecessor (void)
+{
+  g_auto (Fixture) f = { 0 };
+
+  set_up (&f);
+  assert_outcome (&f, "a.b.8", PUBLISHED);
+  assert_outcome (&f, "a.b.9", PUBLISHED);
+  f.is_chained = TRUE;
+  g_assert_cmpint (try_as (&f, "bob", "a.b.9", 0), ==, PUBLISHED);
+  assert_outcome (&f, "a.b.10", PUBLISHED);
+  assert_outcome (&f, "a.b.10", REPEATED);
+  assert_outcome (&f, "a.b.8", REPEATED);
+  assert_outcome (&f, "a.b.9", REFUSED);
+  assert_outcome (&f, "a.1", PUBLISHED);
+  g_assert_cmpint (try_as (&f, "bob", "a.b.9", 0), ==, REPEATED);
+  f.is_chained = FALSE;
+  assert_outcome (&f, "a.b.9", PUBLISHED);
+}
+
+static void
+test_other_forms_are_ordinary_keys (void)
+{
+  static const char *const keys[] = {
+    "p.01", "p.001", "p.00", "p.+1", "p.-1", "p.1x", "p.", "p1", "1", "p.18446744073709551616",
+  };
+  g_auto (Fixture) f = { 0 };
+
+  set_up (&f);
+  f.is_chained = TRUE;
+  assert_outcome (&f, "p.0", PUBLISHED);
+  for (guint i = 0; i < G_N_ELEMENTS (keys); i++)
+    assert_outcome (&f, keys[i], PUBLISHED);
+  assert_outcome (&f, "p.0", REPEATED);
+  assert_outcome (&f, "p.18446744073709551615", PUBLISHED);
+  assert_outcome (&f, "p.02", PUBLISHED);
+  assert_outcome (&f, "p.2", REFUSED);
+}
+
+static void
+test_a_late_copy_is_found_among_1024_keys (void)
+{
+  g_auto (Fixture) f = { 0 };
+
+  set_up (&f);
+  f.is_chained = TRUE;
+  assert_outcome (&f, "p.1", PUBLISHED);
+  assert_outcome (&f, "p.2", PUBLISHED);
+  for (guint i = 0; i < 1023; i++)
+    {
+      g_autofree char *key = g_strdup_printf ("p.%u.0", i);
+
+      assert_outcome (&f, key, PUBLISHED);
+      g_assert_cmpint (try_as (&f, "bob", key, 0), ==, PUBLISHED);
+    }
+  assert_outcome (&f, "p.1", REFUSED);
+  assert_outcome (&f, "last", PUBLISHED);
+  assert_outcome (&f, "p.1", PUBLISHED);
+}
+
+static void
+test_a_known_predecessor_lets_no_late_copy_in (void)
+{
+  g_auto (Fixture) f = { 0 };
+
+  set_up (&f);
+  assert_outcome (&f, "p.0", PUBLISHED);
+  assert_outcome (&f, "p.1", PUBLISHED);
+  f.is_chained = TRUE;
+  assert_outcome (&f, "p.2", PUBLISHED);
+  assert_outcome (&f, "p.1", REFUSED);
+  assert_outcome (&f, "p.0", REPEATED);
+}
+
+static void
+test_an_expired_chain_can_begin_again (void)
+{
+  g_auto (Fixture) f = { 0 };
+
+  set_up (&f);
+  f.is_chained = TRUE;
+  /* A claim removes two expired keys, so these leave the third in the table. */
+  assert_outcome (&f, "a", PUBLISHED);
+  assert_outcome (&f, "b", PUBLISHED);
+  assert_outcome (&f, "p.5", PUBLISHED);
+  f.now.real_us += SECONDS * G_USEC_PER_SEC;
+  assert_outcome (&f, "p.0", REFUSED);
+  f.now.real_us++;
+  assert_outcome (&f, "p.0", PUBLISHED);
+}
+
+static void
+test_a_late_copy_under_an_alias (void)
+{
+  g_auto (Fixture) f = { 0 };
+  g_auto (TestResult) result = { 0 };
+  g_autoptr (HwPrincipal) alias = NULL;
+  g_autoptr (HwBatch) batch = NULL;
+  g_autoptr (GError) error = NULL;
+
+  set_up (&f);
+  f.is_chained = TRUE;
+  assert_outcome (&f, "p.0", PUBLISHED);
+  assert_outcome (&f, "p.1", PUBLISHED);
+  alias = hw_principal_table_intern (f.principals, "alice", NULL);
+  batch = make (&f, "p.0", "alice@node", "1", &result);
+  g_assert_false (hw_keys_claim (f.keys, batch, alias, SECONDS, f.now, &error));
+  g_assert_error (error, HW_ERROR, HW_ERROR_KEY_REUSED);
+}
+
+static void
+note_deletion (guint64 first_id, char *line, gpointer ids)
+{
+  g_assert_null (line);
+  g_string_append_printf (ids, "%" G_GUINT64_FORMAT " ", first_id);
+}
+
+static void
+test_a_record_is_deleted_once (void)
+{
+  g_autoptr (GError) error = g_error_new_literal (HW_ERROR, HW_ERROR_UNAVAILABLE, "disk_full");
+  g_autoptr (GString) committed = g_string_new (NULL);
+  g_autoptr (GString) later = g_string_new (NULL);
+  g_auto (Fixture) f = { 0 };
+  g_auto (TestResult) refused = { 0 };
+  g_auto (TestResult) result = { 0 };
+  HwBatch *batch, *next;
+
+  set_up (&f);
+  f.is_chained = TRUE;
+  hw_keys_watch (f.keys, note_deletion, later);
+  assert_outcome (&f, "p.0", PUBLISHED);
+  batch = claim (&f, "p.1", "alice", "1", &refused);
+  hw_keys_delete_predecessor (batch, note_deletion, committed);
+  hw_batch_finish (batch, error);
+  assert_outcome (&f, "p.0", REPEATED);
+
+  /* Two keys share a commit, so the first has no record yet that the second could delete. */
+  batch = claim (&f, "p.1", "alice", "1", &result);
+  next = claim (&f, "p.2", "alice", "1", &result);
+  hw_keys_delete_predecessor (batch, note_deletion, committed);
+  hw_keys_delete_predecessor (next, note_deletion, committed);
+  publish (batch, 8);
+  publish (next, 9);
+  g_assert_cmpstr (committed->str, ==, "7 7 ");
+  g_assert_cmpstr (later->str, ==, "8 ");
+}
+
+/* Publishes with new keys of @principal, or of a new principal for each key if that is NULL. */
+static void
+add_keys (Fixture *self, const char *principal, guint n, Outcome last)
+{
+  Outcome outcome = PUBLISHED;
+
+  for (guint i = 0; i < n && outcome == PUBLISHED; i++)
+    {
+      g_autofree char *key = g_strdup_printf ("k%u", i);
+
+      outcome = try_as (self, principal != NULL ? principal : key, key, HW_ERROR_QUOTA_EXCEEDED);
+    }
+  g_assert_cmpint (outcome, ==, last);
+}
+
+static void
+test_only_a_successor_needs_no_room (void)
+{
+  g_auto (Crowd) crowd = { 0 };
+  Fixture *f = &crowd.buses[0];
+
+  set_up_crowd (&crowd);
+  f->is_chained = TRUE;
+  assert_outcome (f, "chain.0", PUBLISHED);
+  add_keys (f, NULL, 10000, REFUSED);
+  g_assert_cmpint (try_as (f, "alice", "chain.01", HW_ERROR_QUOTA_EXCEEDED), ==, REFUSED);
+  g_assert_cmpint (try_as (f, "alice", "chain.2", HW_ERROR_QUOTA_EXCEEDED), ==, REFUSED);
+  for (guint i = 1; i < 2000; i++)
+    {
+      g_autofree char *key = g_strdup_printf ("chain.%u", i);
+
+      assert_outcome (f, key, PUBLISHED);
+    }
+}
+
+static void
+test_the_room_of_a_predecessor_is_given_once (void)
+{
+  g_auto (Crowd) crowd = { 0 };
+  g_auto (TestResult) result = { 0 };
+  Fixture *f = &crowd.buses[0];
+  HwBatch *batch;
+
+  set_up_crowd (&crowd);
+  f->is_chained = TRUE;
+  assert_outcome (f, "chain.0", PUBLISHED);
+  add_keys (f, "alice", 256, PUBLISHED);
+  add_keys (f, NULL, 10000, REFUSED);
+  batch = claim (f, "chain.1", "alice", "1", &result);
+  assert_outcome (f, "other", PUBLISHED);
+  assert_outcome (f, "chain.0", REPEATED);
+  publish (batch, 8);
+  assert_outcome (f, "k0", PUBLISHED);
+}
+
+static void
+test_the_room_of_another_account_is_not_given (void)
+{
+  g_auto (Crowd) crowd = { 0 };
+  g_auto (TestResult) result = { 0 };
+  g_autoptr (GError) error = NULL;
+  g_autoptr (HwBatch) batch = NULL;
+  Fixture *f = &crowd.buses[0];
+
+  set_up_crowd (&crowd);
+  f->is_chained = TRUE;
+  assert_outcome (f, "chain.0", PUBLISHED);
+  fill_quota (&crowd, 1, 7, 0, 0);
+  batch = make (f, "chain.1", "alice", "1", &result);
+  batch->account = 7;
+  g_assert_false (hw_keys_claim (f->keys, batch, NULL, SECONDS, f->now, &error));
+  g_assert_error (error, HW_ERROR, HW_ERROR_QUOTA_EXCEEDED);
+}
+
 int
 main (int argc, char **argv)
 {
@@ -424,6 +671,24 @@ main (int argc, char **argv)
   g_test_add_func ("/keys/full-quota/a-quarter-of-the-state-stays-keys",
                    test_a_quarter_of_the_state_stays_keys);
   g_test_add_func ("/keys/saved", test_saved);
+  g_test_add_func ("/keys/chained/a-key-replaces-only-its-predecessor",
+                   test_a_key_replaces_only_its_predecessor);
+  g_test_add_func ("/keys/chained/other-forms-are-ordinary-keys",
+                   test_other_forms_are_ordinary_keys);
+  g_test_add_func ("/keys/chained/a-late-copy-is-found-among-1024-keys",
+                   test_a_late_copy_is_found_among_1024_keys);
+  g_test_add_func ("/keys/chained/a-known-predecessor-lets-no-late-copy-in",
+                   test_a_known_predecessor_lets_no_late_copy_in);
+  g_test_add_func ("/keys/chained/an-expired-chain-can-begin-again",
+                   test_an_expired_chain_can_begin_again);
+  g_test_add_func ("/keys/chained/a-late-copy-under-an-alias", test_a_late_copy_under_an_alias);
+  g_test_add_func ("/keys/chained/a-record-is-deleted-once", test_a_record_is_deleted_once);
+  g_test_add_func ("/keys/chained/only-a-successor-needs-no-room",
+                   test_only_a_successor_needs_no_room);
+  g_test_add_func ("/keys/chained/the-room-of-a-predecessor-is-given-once",
+                   test_the_room_of_a_predecessor_is_given_once);
+  g_test_add_func ("/keys/chained/the-room-of-another-account-is-not-given",
+                   test_the_room_of_another_account_is_not_given);
 
   return g_test_run ();
 }

@@ -12,6 +12,8 @@ G_BEGIN_DECLS
  * The names that publishers gave their publishes lately. Who publishes again under the same name
  * gets the answer of the first time, and nothing is published (decision 105). A name belongs to the
  * principal of the events. The log owns the keys of its bus.
+ *
+ * The key PREFIX.N of a batch with `is_chained` replaces its predecessor, the key with N - 1.
  */
 typedef struct _HwKeys HwKeys;
 
@@ -38,8 +40,9 @@ gboolean hw_key_is_same_body (const HwEvent *first, const HwEvent *second);
  *
  * Returns: TRUE: @batch is to be published. FALSE without @error: it is a repetition, (transfer
  *   full), and gets its answer when the first one has one. FALSE with KEY_REUSED: the key stands
- * for other events. FALSE with UNAVAILABLE: too many repetitions wait already. FALSE with
- * QUOTA_EXCEEDED. A due event was accepted earlier, so it goes without a key that is taken.
+ * for other events, or its chain has gone past it. FALSE with UNAVAILABLE: too many repetitions
+ * wait already. FALSE with QUOTA_EXCEEDED. A due event was accepted earlier, so it goes without a
+ * key that is taken.
  */
 gboolean hw_keys_claim (
   HwKeys *self, HwBatch *batch, HwPrincipal *alias, guint seconds, HwInstant now, GError **error);
@@ -63,6 +66,9 @@ typedef void (*HwKeySaver) (guint64 first_id, char *line, gpointer user_data);
 
 /* Saves the key of @batch, if there is one. */
 void hw_keys_save (const HwBatch *batch, guint64 first_id, HwKeySaver saver, gpointer user_data);
+/* Deletes the record of the key that @batch replaces, if there is one. The watcher is then not told
+ * when that key is replaced. */
+void hw_keys_delete_predecessor (const HwBatch *batch, HwKeySaver saver, gpointer user_data);
 /* Saves those of the next @n keys whose publish has its answer. @is_first: begins with the oldest.
  * Returns: TRUE if none is left. */
 gboolean hw_keys_save_some (
