@@ -20,6 +20,9 @@
 #define PLACES_MAX    4096
 #define IDS_PER_PLACE 64
 
+/* Queries end a slice (changes.h) only when they have changed this many jobs together. */
+#define SLICE_CHANGES (HW_SLICE_JOBS / 4)
+
 /* How long a request waits for the scan of the log, or for reports to leave. */
 #define WAIT_US ((gint64) 20 * G_USEC_PER_SEC)
 
@@ -225,6 +228,19 @@ await_reports (const HwJobQuery *self, GError **error)
   return HW_WALK_END;
 }
 
+/* Starts the commit of @n changed jobs. Further changes wait for it only if the slice is full, so
+ * that small requests can share the next commit, as publishes do. */
+static void
+commit_changes (HwGroups *groups, guint64 n)
+{
+  hw_groups_await_flush (groups, 1);
+  groups->queries->n_changed += n;
+  if (groups->queries->n_changed < SLICE_CHANGES)
+    return;
+  groups->queries->n_changed = 0;
+  hw_groups_end_slice (groups);
+}
+
 /* Runs the query until it ends or has to wait, or @work, (inout), is spent. */
 static HwWalkStatus
 run (HwJobQuery *self, int *work)
@@ -255,7 +271,7 @@ run (HwJobQuery *self, int *work)
       step = HW_WALK_END;
     }
   if (self->reply.count > count)
-    hw_groups_end_slice (self->groups);
+    commit_changes (self->groups, self->reply.count - count);
   if (step != HW_WALK_END)
     return step;
   if (error == NULL && self->phase == HW_QUERY_WATCHING)

@@ -15,7 +15,8 @@ typedef struct _HwQueries
   GQueue waiting;
   GQueue committing;
   HwLogCache cache;
-  guint seen_news; /* `n_news` of the groups, when `waiting` was last examined */
+  guint seen_news;   /* `n_news` of the groups, when `waiting` was last examined */
+  guint64 n_changed; /* the jobs that queries have changed since they last ended a slice */
 } HwQueries;
 
 /* Advances the queries. Returns: TRUE if they need another turn. */
