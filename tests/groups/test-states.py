@@ -53,10 +53,10 @@ class ListTest(JobsCase):
         self.assertEqual([job["id"] for job in self.jobs("group=h&id=1&id=2")], [2])
 
     def test_a_rare_job_comes_after_empty_pages(self):
-        self.begin_jobs("a" * 30_000 + "b")
-        page = self.call("GET", "b/jobs?topic=b")
+        self.begin_jobs(["a"] * 30_000 + ["b.c"])
+        page = self.call("GET", "b/jobs?topic=b.*")
         self.assertEqual((page["jobs"], page["more"]), ([], True))
-        self.assertEqual([job["id"] for job in self.jobs("topic=b")], [30_001])
+        self.assertEqual([job["id"] for job in self.jobs("topic=b.*")], [30_001])
 
     def test_lost_and_forgotten_jobs_are_never_done(self):
         self.begin_jobs("a", {"ringSize": 10, "ringMaxBytes": 16_384})

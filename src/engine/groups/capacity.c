@@ -92,7 +92,7 @@ static guint64
 get_topic_backlog (HwGroups *groups, GVariant *backlogs, const HwEvent *event)
 {
   g_autoptr (GVariantIter) buckets = NULL;
-  guint16 bucket, wanted = hw_unfinished_get_bucket (event);
+  guint16 bucket, wanted = hw_unfinished_get_bucket (hw_event_get_topic (event));
   guint64 bytes;
 
   if (groups != NULL)

@@ -7,10 +7,12 @@
 #include "base/names.h"
 #include "base/trees.h"
 #include "base/units.h"
+#include "engine/groups/unfinished.h"
 
 #include <string.h>
 
 #define WAIT_SECONDS_MAX 60
+#define BUCKET_BYTES     (HW_UNFINISHED_BUCKETS / 8)
 
 #define UNFINISHED (1u << HW_STATUS_WAITING | 1u << HW_STATUS_RUNNING | 1u << HW_STATUS_RETRYING)
 #define FAILED     (1u << HW_STATUS_FAILED)
@@ -33,6 +35,24 @@ parse_states (const char *const *lists, guint *states, GError **error)
           "invalid state; expected waiting, running, retrying, done, failed, cancelled "
           "or unknown");
       *states |= 1u << status;
+    }
+  return TRUE;
+}
+
+static gboolean
+parse_topics (HwSelection *self, const char *const *patterns, GError **error)
+{
+  self->topics = hw_filter_new (patterns, NULL, error);
+  if (self->topics == NULL)
+    return FALSE;
+  self->buckets = g_malloc0 (BUCKET_BYTES);
+  for (; *patterns != NULL && self->buckets != NULL; patterns++)
+    {
+      guint16 bucket = hw_unfinished_get_bucket (*patterns);
+
+      self->buckets[bucket / 8] |= 1u << bucket % 8;
+      if (strchr (*patterns, '*') != NULL)
+        g_clear_pointer (&self->buckets, g_free);
     }
   return TRUE;
 }
@@ -123,8 +143,7 @@ hw_selection_parse (HwSelection *self, const HwRequest *request, GError **error)
       error, HW_ERROR_INVALID_OPTION,
       "expected either \"all\" or some of \"ids\", \"states\", \"topics\" and \"principal\"");
   if ((request->states != NULL && !parse_states (request->states, &self->states, error)) ||
-      (request->topics != NULL &&
-       (self->topics = hw_filter_new (request->topics, NULL, error)) == NULL))
+      (request->topics != NULL && !parse_topics (self, request->topics, error)))
     return FALSE;
   if (hw_request_has (request, "postponed") && !parse_postponed (self, request, error))
     return FALSE;
@@ -144,14 +163,28 @@ hw_selection_clear (HwSelection *self)
   g_clear_pointer (&self->tracked, g_ptr_array_unref);
   g_clear_pointer (&self->ids, g_array_unref);
   g_clear_pointer (&self->topics, hw_filter_unref);
+  g_clear_pointer (&self->buckets, g_free);
   g_clear_pointer (&self->principal, g_free);
   g_clear_pointer (&self->after_group, g_free);
+}
+
+gboolean
+hw_selection_has_topic (const HwSelection *self, const char *topic)
+{
+  return self->topics == NULL ||
+         hw_reach_covers (&(HwReach){ FALSE, (char **) self->topics->patterns }, topic);
+}
+
+gboolean
+hw_selection_has_bucket (const HwSelection *self, guint16 bucket)
+{
+  return self->buckets == NULL || (self->buckets[bucket / 8] & 1u << bucket % 8) != 0;
 }
 
 gsize
 hw_selection_measure (const HwSelection *self)
 {
-  gsize bytes = self->groups->len * sizeof (gpointer) +
+  gsize bytes = self->groups->len * sizeof (gpointer) + (self->buckets != NULL ? BUCKET_BYTES : 0) +
                 (self->ids != NULL ? self->ids->len * sizeof (guint64) : 0);
 
   for (guint i = 0; self->topics != NULL && self->topics->patterns[i] != NULL; i++)

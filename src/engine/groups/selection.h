@@ -19,11 +19,14 @@ typedef struct
   gboolean is_unclaimed;
   /* Those of `groups` in which the caller may see only its own jobs. An element of NULL stands for
    * the unclaimed events. */
-  GPtrArray *tracked;       /* owned */
-  const HwRights *rights;   /* borrowed: may limit the tracked jobs to some topics */
-  GArray *ids;              /* owned, nullable: of guint64, sorted */
-  guint states;             /* a bit for each HwJobStatus */
-  HwFilter *topics;         /* owned, nullable */
+  GPtrArray *tracked;     /* owned */
+  const HwRights *rights; /* borrowed: may limit the tracked jobs to some topics */
+  GArray *ids;            /* owned, nullable: of guint64, sorted */
+  guint states;           /* a bit for each HwJobStatus */
+  HwFilter *topics;       /* owned, nullable */
+  /* A bit for each bucket (unfinished.h) that has a topic of `topics`. NULL if there is no such
+   * filter, or if it has a wildcard and so can match topics in any bucket. */
+  guint8 *buckets;          /* owned, nullable */
   char *principal;          /* owned, nullable */
   gboolean skips_postponed; /* leaves out the retrying jobs that were postponed */
   /* Leaves out the retrying jobs that were not postponed. */
@@ -45,6 +48,10 @@ hw_selection_is_narrowed (const HwSelection *self)
 {
   return self->topics != NULL || self->principal != NULL;
 }
+
+gboolean hw_selection_has_topic (const HwSelection *self, const char *topic);
+/* Whether a topic in @bucket may be selected. */
+gboolean hw_selection_has_bucket (const HwSelection *self, guint16 bucket);
 
 /* Returns: the bytes of memory that the selection takes. */
 gsize hw_selection_measure (const HwSelection *self);

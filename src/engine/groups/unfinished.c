@@ -75,9 +75,9 @@ hw_unfinished_clear (HwUnfinished *self)
 }
 
 guint16
-hw_unfinished_get_bucket (const HwEvent *event)
+hw_unfinished_get_bucket (const char *topic)
 {
-  return g_str_hash (hw_event_get_topic (event)) % BUCKETS;
+  return g_str_hash (topic) % BUCKETS;
 }
 
 static guint64
@@ -161,7 +161,8 @@ hw_unfinished_ref (HwUnfinished *self, const HwEvent *event)
   entry = get_entry (chunk, event->id);
   memmove (entry + 1, entry,
            (gsize) (chunk->entries + count_entries (chunk) - entry) * sizeof *entry);
-  *entry = (Entry){ hw_event_get_size (event), 1, backlog->slot, hw_unfinished_get_bucket (event) };
+  *entry = (Entry){ hw_event_get_size (event), 1, backlog->slot,
+                    hw_unfinished_get_bucket (hw_event_get_topic (event)) };
   if (self->buckets != NULL)
     self->buckets[entry->bucket] += hw_event_get_size (event) + 1;
   set_present (self, chunk, chunk->present | get_bit (event->id));
@@ -217,7 +218,8 @@ hw_unfinished_next (const HwUnfinished *self, guint64 id)
   id += (guint) __builtin_ctzll (chunk->present >> id % CHUNK_IDS);
   entry = get_entry (chunk, id);
   return (HwUnfinishedEvent){ id, entry->size,
-                              ((const Backlog *) self->slots->pdata[entry->slot])->principal };
+                              ((const Backlog *) self->slots->pdata[entry->slot])->principal,
+                              entry->bucket };
 }
 
 guint64

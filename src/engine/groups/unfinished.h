@@ -29,6 +29,7 @@ typedef struct
   guint64 id;
   gsize size;
   HwPrincipal *principal; /* borrowed, while the event is unfinished */
+  guint16 bucket;
 } HwUnfinishedEvent;
 
 void hw_unfinished_init (HwUnfinished *self);
@@ -54,7 +55,7 @@ guint64 hw_unfinished_skip_down (const HwUnfinished *self,
 guint64 hw_unfinished_get_backlog (const HwUnfinished *self, const HwPrincipal *principal);
 /* Topics that have the same hash share a bucket. */
 #define HW_UNFINISHED_BUCKETS 4096
-guint16 hw_unfinished_get_bucket (const HwEvent *event);
+guint16 hw_unfinished_get_bucket (const char *topic);
 /* Returns: (transfer none): the backlog of each bucket. */
 const guint64 *hw_unfinished_get_buckets (HwUnfinished *self);
 /* Returns: the bytes of memory that @self takes. */

@@ -181,8 +181,7 @@ matches (const HwJobQuery *self, const HwGroup *group, HwOrigin origin)
   if (hw_query_is_tracked (self, group) &&
       (origin.principal != self->principal || (origin.topic != NULL && !may_track (self, origin))))
     return FALSE;
-  return selection->topics == NULL || origin.topic == NULL ||
-         hw_reach_covers (&(HwReach){ FALSE, (char **) selection->topics->patterns }, origin.topic);
+  return origin.topic == NULL || hw_selection_has_topic (selection, origin.topic);
 }
 
 /* Returns: (nullable): the watch of the current job, if there is one. */
@@ -303,6 +302,23 @@ is_of_other_principal (const HwJobQuery *self, const HwGroup *group)
   return event.id == self->id && !matches (self, group, (HwOrigin){ event.principal });
 }
 
+/* Whether the topic of the current job rules it out, as far as that is known without reading the
+ * event. A job that has started knows its topic, and `unfinished` knows the bucket of any other. */
+static gboolean
+is_of_other_topic (const HwJobQuery *self, const HwGroup *group)
+{
+  const HwJob *job;
+  HwUnfinishedEvent event;
+
+  if (self->selection.topics == NULL)
+    return FALSE;
+  job = group != NULL ? hw_job_find (group, self->id) : NULL;
+  if (job != NULL && job->facts.origin.topic != NULL)
+    return !hw_selection_has_topic (&self->selection, job->facts.origin.topic);
+  event = hw_unfinished_next (&self->groups->unfinished, self->id);
+  return event.id == self->id && !hw_selection_has_bucket (&self->selection, event.bucket);
+}
+
 /* Pauses the walk until more reports have been sent, or fails it if they are stuck. Each cancelled
  * job gets a report, so the walk must not get far ahead of them. */
 static HwWalkStatus
@@ -350,7 +366,7 @@ is_candidate (const HwJobQuery *self, const HwGroup *group, HwJobStatus status)
   if (status == HW_STATUS_OPEN ? group != NULL && !may_be_selected (self, group)
                                : !is_selected (self, status))
     return FALSE;
-  if (is_of_other_principal (self, group))
+  if (is_of_other_principal (self, group) || is_of_other_topic (self, group))
     return FALSE;
   return status != HW_STATUS_RETRYING || !is_skipped_retry (self, group);
 }
