@@ -503,17 +503,117 @@ test_many_jobs_take_several_turns (void)
   g_assert_cmpuint (test_count_records (&m), ==, 3);
 }
 
+/* With fewer than three attempts, a second expiry would leave none in which to run alone. */
 static void
 test_expired_batch_is_split (void)
 {
+  const guint limits[] = { 2, 3, 8, HW_GROUP_ATTEMPTS_MAX };
+
+  for (gsize i = 0; i < G_N_ELEMENTS (limits); i++)
+    {
+      g_autofree char *options = g_strdup_printf ("{'attempts': <@u %u>}", limits[i]);
+      g_auto (TestMachine) m = { 0 };
+
+      test_machine_init (&m, durable);
+      test_group (&m, G, options);
+      test_publish (&m, "p", "a", 3);
+      for (guint n_expiries = limits[i] < 3 ? 1 : 2; n_expiries > 0; n_expiries--)
+        {
+          g_assert_cmpuint (test_take (&m, G, NULL, 3).n, ==, 3);
+          test_pass (&m, HW_LEASE_MS_DEFAULT);
+          test_pass (&m, (gint64) 4 * HW_GROUP_RETRY_MS_DEFAULT);
+        }
+      g_assert_cmpuint (test_take (&m, G, NULL, 3).n, ==, 1);
+    }
+}
+
+/* Job 2 kills every worker that gets it, and headwayd sees only that the leases expire. */
+static void
+test_silent_killer_fails_alone (void)
+{
   g_auto (TestMachine) m = { 0 };
+  TestTake take;
 
   test_machine_init (&m, durable);
-  test_publish (&m, "p", "a", 3);
-  g_assert_cmpuint (test_take (&m, G, NULL, 3).n, ==, 3);
-  test_pass (&m, HW_LEASE_MS_DEFAULT);
-  test_pass (&m, HW_GROUP_RETRY_MS_DEFAULT);
-  g_assert_cmpuint (test_take (&m, G, NULL, 3).n, ==, 1);
+  test_group (&m, G, "{'attempts': <@u 3>, 'retry-ms': <@u 0>}");
+  test_publish (&m, "p", "a", 10);
+  while ((take = test_take (&m, G, "w", 4)).n > 0)
+    {
+      gboolean is_killed = FALSE;
+
+      for (guint i = 0; i < take.n; i++)
+        is_killed |= take.jobs[i].id == 2;
+      for (guint i = 0; i < take.n && !is_killed; i++)
+        test_ack (&m, G, &take.jobs[i]);
+      test_pass (&m, HW_LEASE_MS_DEFAULT);
+      test_pass (&m, 1);
+    }
+  g_assert_cmpuint (test_count (&m, G).done, ==, 9);
+  g_assert_cmpuint (test_list_failed (&m, G, 0, 10).last_id, ==, 2);
+}
+
+static void
+on_changed (const HwReply *reply, const GError *error, gpointer n_changed)
+{
+  g_assert_no_error (error);
+  *(guint64 *) n_changed += reply->count;
+}
+
+/* Requests @operation for each of the ids 1 to 100, in separate turns of the main loop, while the
+ * disk is busy. Returns: the number of commits until all are answered. */
+static guint
+count_commits (TestMachine *m, HwOperationId operation)
+{
+  gboolean is_of_bus =
+    operation == HW_OPERATION_RETRY_JOBS || operation == HW_OPERATION_CANCEL_JOBS;
+  TestCall calls[100];
+  guint64 n_changed = 0;
+  guint n_commits = 0;
+
+  for (guint64 id = G_N_ELEMENTS (calls); id > 0; id--)
+    {
+      test_request (m, operation, is_of_bus ? NULL : G,
+                    g_variant_new_parsed ("{'ids': <[%t]>}", id), &calls[id - 1], on_changed,
+                    &n_changed);
+      do
+        test_run (m);
+      while (test_read (m));
+    }
+  g_assert_cmpuint (n_changed, ==, 0);
+  for (; n_changed < G_N_ELEMENTS (calls); n_commits++)
+    {
+      g_assert_true (test_commit (m));
+      do
+        test_run (m);
+      while (test_read (m));
+    }
+  return n_commits;
+}
+
+static void
+test_small_requests_share_a_commit (void)
+{
+  const HwOperationId operations[] = { HW_OPERATION_RETRY_JOBS, HW_OPERATION_RETRY_FAILED,
+                                       HW_OPERATION_CANCEL_JOBS, HW_OPERATION_DISCARD_FAILED };
+
+  for (gsize i = 0; i < G_N_ELEMENTS (operations); i++)
+    {
+      g_auto (TestMachine) m = { 0 };
+      TestTake take;
+
+      test_machine_init (&m, durable);
+      test_group (&m, G, "{'attempts': <@u 1>}");
+      test_publish (&m, "p", "a", 100);
+      while (operations[i] != HW_OPERATION_CANCEL_JOBS && (take = test_take (&m, G, NULL, 1)).n > 0)
+        test_nack (&m, G, &take.jobs[0], failure);
+      test_restart (&m, TEST_STOP, 0);
+      test_settle (&m);
+      g_assert_cmpuint (count_commits (&m, operations[i]), ==, 1);
+      test_restart (&m, TEST_CRASH, 0);
+      test_settle (&m);
+      g_assert_cmpuint (test_count (&m, G).failed, ==, 0);
+      g_assert_cmpuint (test_count (&m, G).waiting, ==, i < 2 ? 100 : 0);
+    }
 }
 
 static void
@@ -729,7 +829,10 @@ main (int argc, char **argv)
                    test_failed_commit_undoes_changes);
   g_test_add_func ("/groups/slices/many-jobs-take-several-turns",
                    test_many_jobs_take_several_turns);
+  g_test_add_func ("/groups/slices/small-requests-share-a-commit",
+                   test_small_requests_share_a_commit);
   g_test_add_func ("/groups/lease/expired-batch-is-split", test_expired_batch_is_split);
+  g_test_add_func ("/groups/lease/silent-killer-fails-alone", test_silent_killer_fails_alone);
   g_test_add_func ("/groups/ordered/one-job-of-a-queue-at-a-time", test_ordered);
   g_test_add_func ("/groups/take/waits", test_take_waits);
   g_test_add_func ("/groups/take/ends", test_take_ends);

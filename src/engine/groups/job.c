@@ -171,11 +171,15 @@ static void
 on_lease_expired (gpointer owner, HwInstant now)
 {
   HwJob *self = owner;
+  gboolean is_spared = self->facts.attempts == 1 && self->queue->group->options.attempts >= 3;
 
   if (grant_more_time (self, self->lease_ms / 4, now))
     return;
-  /* If the worker held several jobs, any of them may have stopped it, so this job is suspect. */
-  self->is_suspect |= !self->is_isolated && self->worker != NULL && self->worker->has_held_several;
+  /* If the worker held several jobs, any of them may have stopped it, so this job is suspect. Most
+   * workers die of other causes, though, and running their jobs singly holds up the whole group. A
+   * first attempt is therefore spared if two are left: one to become suspect, one to run alone. */
+  if (!is_spared && !self->is_isolated && self->worker != NULL && self->worker->has_held_several)
+    self->is_suspect = TRUE;
   fail (self, "lease_expired", NULL);
 }
 

@@ -29,11 +29,11 @@
  * space to keep it. It occurs in every state, and is never cleared.
  *
  * 2. Blame for the death of a worker. `is_suspect`* is set when a worker that held several jobs
- * dies or lets the lease expire. The job is then handed out alone. The flag occurs in every state,
- * and is cleared when a worker fails or postpones the job, and so has survived it. `is_isolated`*
- * comes from the take of the latest attempt, and says that this attempt cannot kill its worker. It
- * keeps the job from becoming suspect. Both are set if a job that was already suspect starts in
- * such a take.
+ * dies or lets the lease expire, unless that was the lease of the first of at least three attempts.
+ * The job is then handed out alone. The flag occurs in every state, and is cleared when a worker
+ * fails or postpones the job, and so has survived it. `is_isolated`* comes from the take of the
+ * latest attempt, and says that this attempt cannot kill its worker. It keeps the job from becoming
+ * suspect. Both are set if a job that was already suspect starts in such a take.
  *
  * 3. Cancellation. `is_cancelled`* occurs only with a lease, because any other job is cancelled at
  * once. When the attempt ends, the job is done if it was acknowledged, and otherwise cancelled.
