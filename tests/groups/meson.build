@@ -29,13 +29,13 @@ foreach name : sized_tests
   test('groups-' + name + '-long', python, env: long_env, suite: 'long', kwargs: script)
 endforeach
 
-foreach name : ['crashes', 'listing', 'results', 'states']
+foreach name : ['crashes', 'listing', 'neighbours', 'results', 'states']
   test('groups-' + name, python,
     args: files('test-' + name + '.py'),
     depends: [daemon_files],
     env: test_env,
     protocol: 'tap',
-    suite: name == 'results' ? extended_integration : 'integration',
+    suite: name in ['neighbours', 'results'] ? extended_integration : 'integration',
     timeout: 300,
   )
 endforeach

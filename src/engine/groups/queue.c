@@ -12,6 +12,11 @@
  * hashed to HW_SHARED_QUEUES shared queues. When the budget is spent, they all share LAST_QUEUE. */
 #define QUEUES_MAX 65536
 
+/* The first queues of a group take little memory, and may fill as much of the budget as its
+ * backlog. Otherwise unrelated state, such as idempotency keys, would make a few topics block each
+ * other. */
+#define FIRST_QUEUES 1024
+
 #define LAST_QUEUE       "*all"
 #define SHARED_NAME_SIZE 8
 
@@ -102,12 +107,15 @@ hw_job_queue_choose (HwGroup *group, HwOrigin origin)
   HwJobQueue *queue = hw_job_queue_find (group, origin);
   const char *key = hw_job_queue_get_key (group, origin);
   char shared[SHARED_NAME_SIZE];
+  gboolean is_among_first;
 
   if (queue != NULL)
     return queue;
   name_shared (key, shared);
+  is_among_first =
+    g_hash_table_size (group->queues->by_name) - group->queues->n_shared < FIRST_QUEUES;
   if (g_hash_table_size (group->queues->by_name) < QUEUES_MAX &&
-      can_afford (group, key, HW_PRIORITY_OPTIONAL))
+      can_afford (group, key, is_among_first ? HW_PRIORITY_BACKLOG : HW_PRIORITY_OPTIONAL))
     return ensure (group, key);
   return ensure (group, can_afford (group, shared, HW_PRIORITY_NORMAL) ? shared : LAST_QUEUE);
 }
