@@ -7,6 +7,7 @@ import contextlib
 import http.client
 import json
 import os
+import pathlib
 import socket
 import statistics
 import subprocess
@@ -138,14 +139,16 @@ def importing_into_redis(scale: Scale, kind: str) -> Numbers:
         return {'events_per_s': len(commands) / duration(load)}
 
 
+def count_written_bytes(pids: list[int]) -> int:
+    """What these processes have caused the kernel to send to a disk."""
+    lines = [line for pid in pids for line in pathlib.Path(f'/proc/{pid}/io').read_text('utf-8').splitlines()]
+    return sum(int(line.split()[1]) for line in lines if line.startswith('write_bytes:'))
+
+
 def bytes_written(scale: Scale, has_key: bool) -> Numbers:
     """What the kernel sends to the disk for each event of one publisher, whose keys are as long as those of the packages."""
-    def read_counter() -> int:
-        with open(f'/proc/{server.daemon.pid}/io', encoding='utf-8') as file:
-            return next(int(line.split()[1]) for line in file if line.startswith('write_bytes:'))
-
     with Durable() as server, contextlib.closing(http.client.HTTPConnection('localhost', server.port)) as connection:
-        count, before = scale.count(3000), read_counter()
+        count, before = scale.count(3000), count_written_bytes([server.daemon.pid])
         for _ in range(count):
             connection.request('POST', '/bus/bench/events', LINE, {'Authorization': f'Bearer {server.token}', 'Content-Type': 'application/json',
                                                                    **({'Idempotency-Key': os.urandom(16).hex()} if has_key else {})})
@@ -153,9 +156,9 @@ def bytes_written(scale: Scale, has_key: bool) -> Numbers:
                 if answer.status != 200:
                     raise Failed(f'the answer is {answer.read()!r}')
                 answer.read()
-        if read_counter() == before:
+        if (written := count_written_bytes([server.daemon.pid]) - before) == 0:
             raise Missing('the temporary directory is on no disk')
-        return {'bytes_per_event': (read_counter() - before) / count}
+        return {'bytes_per_event': written / count}
 
 
 def waiting_for_redis(scale, publishers, kind):

@@ -48,10 +48,29 @@ async function headway() {
   });
 }
 
+/** Joins as `pipe()` does: a token is sent at once, unless an event was sent within `joinMs`. */
+async function sendJoined(tokens, send) {
+  let held = '';
+  let timer;
+  const sendHeld = () => {
+    timer = held === '' ? undefined : setTimeout(sendHeld, load.joinMs);
+    if (held !== '') send(held);
+    held = '';
+  };
+  for await (const token of tokens) {
+    held += token;
+    if (timer === undefined) sendHeld();
+  }
+  clearTimeout(timer);
+  if (held !== '') send(held);
+}
+
 async function redis() {
   const connection = await connectRedis({ enableAutoPipelining: true });
   await produce(async (topic, tokens) => {
-    for await (const token of tokens) void connection.xadd(topic, '*', 'data', token);
+    const send = (text) => void connection.xadd(topic, '*', 'data', text);
+    if (load.joinMs > 0) await sendJoined(tokens, send);
+    else for await (const token of tokens) send(token);
   });
 }
 
@@ -60,8 +79,9 @@ async function relay() {
     const topic = new URL(request.url, address).searchParams.get('topic');
     const connection = await connectRedis();
     const format = ([id, [, data]]) => `id: ${id}\ndata: ${JSON.stringify({ data })}\n\n`;
+    const [newest] = await connection.xrevrange(topic, '+', '-', 'COUNT', 1);
     response.writeHead(200, { 'Content-Type': 'text/event-stream' }).flushHeaders();
-    for (let position = '0'; ;) {
+    for (let position = newest?.[0] ?? '0'; ;) {
       const [[, entries]] = await connection.xread('BLOCK', 0, 'STREAMS', topic, position);
       response.write(entries.map(format).join(''));
       position = entries.at(-1)[0];
@@ -71,18 +91,22 @@ async function relay() {
 }
 
 /** Resolves when all tokens of one answer have arrived in order. */
-function readAnswer(response, onToken) {
+function readAnswer(response, onEvent) {
   let [rest, count, lastUs] = ['', 0, -1];
   return new Promise((resolve) => {
     response.setEncoding('utf8').on('data', (piece) => {
       const frames = (rest + piece).split('\n\n');
       rest = frames.pop();
       for (const frame of frames) {
-        for (const token of /"data":"([\d ]+) "/.exec(frame)?.[1].split(' ') ?? []) {
-          assert(Number(token) > lastUs);
-          onToken((lastUs = Number(token)));
-          if (++count === load.tokens) resolve();
+        const tokens = /"data":"([\d ]+) "/.exec(frame)?.[1].split(' ').map(Number);
+        if (tokens === undefined) continue;
+        for (const dueUs of tokens) {
+          assert(dueUs > lastUs);
+          lastUs = dueUs;
         }
+        onEvent(tokens);
+        count += tokens.length;
+        if (count === load.tokens) resolve();
       }
     });
   });
@@ -97,18 +121,21 @@ async function read() {
   const responses = await Promise.all(topics.map((topic) => once(open(topic), 'response')));
   const startUs = await awaitStart();
   const delays = [];
-  const onToken = (dueUs) => {
+  let events = 0;
+  const onEvent = (tokens) => {
     const atUs = nowUs() - startUs;
-    if (atUs >= load.warmUs && atUs < load.tokens * load.periodUs) delays.push(atUs - dueUs);
+    if (atUs < load.warmUs || atUs >= load.tokens * load.periodUs) return;
+    events++;
+    for (const dueUs of tokens) delays.push(atUs - dueUs);
   };
   setTimeout(
     () => assert.fail('tokens are missing'),
     (load.tokens * load.periodUs) / 1000 + 60_000,
   );
-  await Promise.all(responses.map(([response]) => readAnswer(response, onToken)));
+  await Promise.all(responses.map(([response]) => readAnswer(response, onEvent)));
   delays.sort((a, b) => a - b);
   const at = (share) => delays[Math.floor(share * delays.length)];
-  console.log(JSON.stringify({ count: delays.length, p50_us: at(0.5), p99_us: at(0.99) }));
+  console.log(JSON.stringify({ tokens: delays.length, events, p50_us: at(0.5), p99_us: at(0.99) }));
 }
 
 await { headway, redis, relay, read }[process.argv[2]]();

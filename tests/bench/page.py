@@ -177,13 +177,24 @@ SUMMARY = [
     ),
     *(
         Figure(f"200 answers from {how}, {what}", "answers", number, "µs", name, [REDIS_KINDS])
-        for name, how in (
-            ("node", "Node.js"),
-            ("node-joined", "Node.js with joining"),
-            ("node-buses", "Node.js with joining and a bus each"),
-            ("python-buses", "Python with joining and a bus each"),
-        )
+        for name, how in (("node", "Node.js"), ("node-joined", "Node.js with joining"))
         for number, what in (("token_cpu_us", "CPU time per token"), ("p50_us", "median delay"))
+    ),
+    *(
+        Figure(
+            f"200 answers from {language} with joining and a bus each, {what}",
+            "answers-buses",
+            number,
+            unit,
+            name,
+            [REDIS_KINDS],
+        )
+        for language, name in (("Node.js", "node"), ("Python", "python"))
+        for what, number, unit in (
+            ("CPU time per token", "token_cpu_us", "µs"),
+            ("median delay", "p50_us", "µs"),
+            ("written to the disk for one event", "event_written_bytes", "B"),
+        )
     ),
     Figure(
         "200 answers from Python with joining",

@@ -25,7 +25,6 @@ async def produce():
 
     client = headway.AsyncClient(f'http://127.0.0.1:{LOAD["port"]}', token=LOAD["token"])
     async with client, client.publisher("bench") as shared:
-        await client.position("bench")
         start_us = int(input("ready\n"))
         await asyncio.gather(*map(pipe, range(LOAD["answers"])))
 

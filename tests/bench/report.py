@@ -12,7 +12,7 @@ HEADS = {
     'deliveries_per_s': 'deliveries/s', 'events_per_s': 'events/s', 'handled_per_s': 'events/s', 'p50_us': 'p50 µs', 'p99_us': 'p99 µs',
     'server_cpu_per_million_s': 'server s/M', 'total_cpu_per_million_s': 'total s/M', 'idle_bytes_per_reader': 'bytes/reader',
     'jobs_per_s': 'jobs/s', 'us_per_job': 'µs/job', 'slowest_us': 'slowest µs', 'start_ms': 'start ms', 'info_ms': 'info ms',
-    'grown_bytes': 'grown bytes', 'tokens_per_s': 'tokens/s', 'token_cpu_us': 'CPU µs/token',
+    'grown_bytes': 'grown bytes', 'tokens_per_s': 'tokens/s', 'token_cpu_us': 'CPU µs/token', 'event_written_bytes': 'written B/event',
 }
 COLOURS = ('#1b6ca8', '#c0392b', '#2e8b57', '#8e44ad')
 
@@ -47,7 +47,7 @@ def fastest(contenders: dict[str, dict], names: str | tuple[str, ...], number: s
     """
     if isinstance(names, str):
         return names
-    sign = -1 if number.endswith(('_us', '_ms')) else 1
+    sign = -1 if number.endswith(('_us', '_ms', '_bytes')) else 1
     return max((name for name in names if name in contenders),
                key=lambda name: sign * contenders[name]['median'][number] if 'median' in contenders[name] else math.inf)
 

@@ -540,12 +540,17 @@ def answer_rows():
                     ratio('token_cpu_us', 'node', REDIS_KINDS), '<= 0.5'),
                Goal('Answers from Node.js, median delay vs. Redis or Valkey with a relay',
                     ratio('p50_us', 'node', REDIS_KINDS), '<= 1'),
-               *(Goal(f'Answers from {language} with a bus each, CPU time per token vs. Redis or Valkey with a relay',
-                      ratio('token_cpu_us', name, REDIS_KINDS), '<= 1')
-                 for language, name in (('Node.js', 'node-buses'), ('Python', 'python-buses'))),
                # Tokens are in transit at both ends of the timed span.
                Goal('Answers from Python with joining, share of the pace',
                     lambda of: of('python-joined', 'tokens_per_s') / pace, '>= 0.98')])
+    yield Row('answers-buses', 'the same with joining, a token, and a bus with history for each answer; Redis streams with joining',
+              answers.RUNS_WITH_OWN_BUSES, ('tokens_per_s', 'events_per_s', 'token_cpu_us', 'event_written_bytes', 'p50_us', 'p99_us'),
+              [Goal('Answers from Node.js with a bus each, CPU time per token vs. Redis or Valkey with a relay and joining',
+                    ratio('token_cpu_us', 'node', REDIS_KINDS), '<= 1.2'),
+               # A producer that falls behind joins more tokens into each event, which makes a token look cheaper.
+               *(Goal(f'Answers from {language} with a bus each, events vs. Redis or Valkey with joining',
+                      ratio('events_per_s', name, REDIS_KINDS), '>= 0.9')
+                 for language, name in (('Node.js', 'node'), ('Python', 'python')))])
 
 
 GROWTH_READERS = (10, 100, 1000, 5000)

@@ -4,6 +4,7 @@
 import json
 import os
 import shutil
+import socket
 import subprocess
 import sys
 import tempfile
@@ -14,6 +15,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [HERE, os.path.join(os.path.dirname(HERE), 'lint')]
 sys.dont_write_bytecode = True
 
+import answers  # noqa: E402
 import bench  # noqa: E402
 import page  # noqa: E402
 import report  # noqa: E402
@@ -21,7 +23,7 @@ import rows  # noqa: E402
 import tap  # noqa: E402
 import timed  # noqa: E402
 import versions  # noqa: E402
-from contenders import Missing, Unneeded, newest_redis_programs  # noqa: E402
+from contenders import Missing, Unneeded, default_redis, newest_redis_programs  # noqa: E402
 
 SCALE = rows.Scale(0.05, 0.02, 1)
 
@@ -138,6 +140,37 @@ def real_rows(build):
         return problems
 
 
+def stream_overdue_answers(site: answers.Site, command: list[str]) -> None:
+    """All tokens are due at the start, so a producer that joins sends the first one, and then the others as one event.
+
+    The readers fail unless they get exactly these tokens, and none from the history.
+    """
+    load = {**answers.describe_load(0, 60_000, True), 'answers': 2}
+    with answers.started(answers.node('read'), load | site.readers) as readers, answers.started(command, load | site.producer) as producer:
+        for process in readers, producer:
+            print(-10**7, file=process.stdin, flush=True)
+        answers.read_line(readers)
+
+
+def answers_have_a_token_and_a_history(build: str) -> list[str]:
+    variables = {'HEADWAYD': f'{build}/src/daemon/headwayd', 'GSETTINGS_BACKEND': 'memory', 'GSETTINGS_SCHEMA_DIR': f'{build}/data'}
+    buses = ['answer.0', 'answer.0.idle1', 'answer.1']
+    with mock.patch.dict(os.environ, variables), answers.headway_site(buses) as site:
+        stream_overdue_answers(site, answers.PYTHON_PRODUCER)
+        counts = [site.server.ask('GET', f'/bus/{bus}')[1]['lastEventId'] for bus in buses]
+        site.server.token = site.producer['token']
+        return same(counts, [102, 100, 102]) + same(site.server.ask('GET', '/tokens')[0], 403)
+
+
+def the_peer_of_the_answers_joins_and_has_a_history(_build: str) -> list[str]:
+    streams = ['answer.0', 'answer.0.idle1', 'answer.1']
+    with answers.redis_site(default_redis(), streams) as site:
+        stream_overdue_answers(site, answers.node('redis'))
+        with socket.create_connection(('127.0.0.1', site.server.port)) as link, link.makefile('rb') as replies:
+            link.sendall(''.join(f'XLEN {name}\r\n' for name in streams).encode())
+            return same([int(replies.readline()[1:]) for _ in streams], [102, 100, 102])
+
+
 def invented_results() -> dict:
     """Of all published rows. Every number is 7, so that some goals are met and some missed, but Valkey has 8."""
     results = {'commit': 'a', 'machine': report.machine(), 'versions': defaultdict(lambda: '1.2'), 'rows': {}}
@@ -175,6 +208,7 @@ def the_page(_build):
     return (same((line.format(' (7.0 to 7.0)', ' (8.0 to 8.0)', '0.88 (0.88 to 0.88); 1.0 (1.0 to 1.0)') in text, quote in readme),
                  (True, True)) +
             same((delay in text, 'a killed worker runs again | 7.0 s | pg-boss 1.2: 7.0;' in text), (True, True)) +
+            same('a bus each, written to the disk for one event | 7.0 B (7.0 to 7.0) | Redis 1.2: 7.0 (7.0 to 7.0) |' in text, True) +
             same('without an idempotency key | 7.0 B' in text, True) + same(max(n_prose, 135), 135) +
             same([line[4:] for line in text.splitlines() if line.startswith('### ')], list(page.HEADINGS.values())))
 
@@ -199,8 +233,8 @@ def only_sound_results_are_published(_build: str) -> list[str]:
              'trial': [first, second({'is_trial': True})], 'it crashed': [first, second({'contenders': failed})],
              'their commit': [first, second(commit='b')], 'their versions': [first, second(versions={'redis': '0.1'})],
              'their machine': [first, second(machine={})], 'uncommitted': [{**first, 'commit': None}, second(commit=None)]}
-    answers = {reason: published(*parts) for reason, parts in cases.items()}
-    return ([f'no refusal with "{reason}"' for reason, (text, readme) in answers.items() if readme or reason not in text] +
+    refusals = {reason: published(*parts) for reason, parts in cases.items()}
+    return ([f'no refusal with "{reason}"' for reason, (text, readme) in refusals.items() if readme or reason not in text] +
             same(published(second({'rounds': 4}), first, second()), published(whole)))
 
 
@@ -277,12 +311,20 @@ def arguments_that_mean_nothing(build):
 
 def main(build):
     out = tap.Tap()
-    for check in (goals, peers_that_are_missing, dirty_runs, medians, goals_compare_what_ran_in_the_same_round, arguments_that_mean_nothing,
-                  the_page, only_sound_results_are_published, an_update_changes_only_its_rows, two_digits,
-                  the_readme_quotes_the_page, the_newest_redis_and_valkey_are_found,
-                  one_of_redis_and_valkey_is_enough, a_disturbed_round_is_replaced, the_threads_of_the_disk_are_no_disturbance,
-                  a_backlog_grows_until_it_lasts, real_rows):
-        out.check(check.__name__.replace('_', '-'), check(build))
+    checks = [goals, peers_that_are_missing, dirty_runs, medians, goals_compare_what_ran_in_the_same_round, arguments_that_mean_nothing,
+              the_page, only_sound_results_are_published, an_update_changes_only_its_rows, two_digits,
+              the_readme_quotes_the_page, the_newest_redis_and_valkey_are_found,
+              one_of_redis_and_valkey_is_enough, a_disturbed_round_is_replaced, the_threads_of_the_disk_are_no_disturbance,
+              a_backlog_grows_until_it_lasts, answers_have_a_token_and_a_history, real_rows]
+    # Only scripts/bench.sh installs the peers, so as in real_rows, the other checks do without them.
+    if newest_redis_programs() and os.path.exists(f'{HERE}/node_modules/ioredis'):
+        checks.append(the_peer_of_the_answers_joins_and_has_a_history)
+    for check in checks:
+        name = check.__name__.replace('_', '-')
+        try:
+            out.check(name, check(build))
+        except Missing as reason:
+            out.skip(name, str(reason))
     return out.finish()
 
 
