@@ -486,7 +486,8 @@ get_body_deadline (const HwHttpConnection *self)
   if (!wants_body (self) || body == NULL)
     return 0;
   return MIN (g_get_monotonic_time () + IDLE_US,
-              self->began_us + BODY_GRACE_US + body->len * (gint64) G_USEC_PER_SEC / BODY_RATE_MIN);
+              self->began_us + BODY_GRACE_US +
+                (gint64) (body->len + self->request->n_discarded) * G_USEC_PER_SEC / BODY_RATE_MIN);
 }
 
 static gboolean

@@ -180,23 +180,28 @@ class SecondInstanceTest(Machine):
             self.env["DBUS_SESSION_BUS_ADDRESS"] = address
             self.headway(*PUBLISH)
 
-    @needs("user namespace")
-    def test_that_of_a_test_is_preferred_to_the_running_one_of_the_login(self):
-        self.serve()
-        self.headway(*PUBLISH)
-        login, own = dict(self.env), self.home / "own"
-        own.mkdir()
-        self.env |= {"XDG_RUNTIME_DIR": str(own), "XDG_STATE_HOME": str(own)}
-        self.serve("--no-dbus")
+    def publish_as_a_test(self):
+        """Has a runtime directory of its own, and the message bus of the login. Returns the id."""
         folder = f"/run/user/{os.getuid()}"
-        self.env["DBUS_SESSION_BUS_ADDRESS"] = f"unix:path={folder}/bus"
         script = f"""mount -t tmpfs none /run; mkdir -p {folder}; ln -s {self.home}/run/bus {folder}
-                     "$0" pub news t 1; "$0" close news"""
+                     export XDG_RUNTIME_DIR={self.home}/own
+                     DBUS_SESSION_BUS_ADDRESS=unix:path={folder}/bus "$0" pub news t 1"""
         unshare = "unshare", "--map-current-user", "--keep-caps", "--mount"
         done = self.attempt(*unshare, "sh", "-ec", script, HEADWAY)
-        self.assertEqual((done.returncode, done.stdout), (0, "1\n"), done.stderr)
-        self.env = login
-        self.assertEqual(self.headway(*PUBLISH), "2\n")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        return int(done.stdout)
+
+    @needs("user namespace")
+    def test_only_that_of_a_test_is_preferred_to_the_running_one_of_the_login(self):
+        self.serve()
+        self.headway(*PUBLISH)
+        (self.home / "own").mkdir()
+        del self.env["XDG_RUNTIME_DIR"]
+        self.serve("--no-dbus", f"--state-dir={self.home}/cron")
+        self.assertEqual(self.publish_as_a_test(), 2)
+        self.env["XDG_RUNTIME_DIR"] = f"{self.home}/own"
+        self.serve("--no-dbus", f"--state-dir={self.home}/own/state")
+        self.assertEqual(self.publish_as_a_test(), 1)
 
     def test_one_with_folders_of_its_own_is_not_taken_for_that_of_the_login(self):
         runtime_dir = self.env.pop("XDG_RUNTIME_DIR")

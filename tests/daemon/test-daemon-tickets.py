@@ -87,7 +87,8 @@ class UnreadAnswers(VisitorCase):
         with ThreadPoolExecutor(len(peers)) as pool:
             self.assertEqual(set(pool.map(read, peers)), {100})
 
-    def test_pages_that_wait_leave_room_for_the_values(self):
+    @stretched
+    def test_pages_that_wait_leave_room_for_the_values(self, _stretch):
         self.fill_bus()
         for _ in range(70):
             self.visit("GET", f"/bus/{BUS}/log")
