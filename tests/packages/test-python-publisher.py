@@ -168,6 +168,27 @@ class Blocking(flavors.Case):
         sent = [(batch.headers["idempotency-key"], batch.body) for batch in self.batches()]
         self.assertEqual((sent[:4], self.stored()), (sent[:1] * 4, [1, 2, 3]))
 
+    def test_keys_form_a_chain_until_a_batch_fails_or_is_in_doubt(self):
+        def publish(*data):
+            for each in data:
+                self.call(self.publisher.pipe, "t", [each])
+
+        publish(0, 1)
+        self.proxy.spoil("POST", (429, {}, '{"code":"rate_limited","retryAfterMs":1}'))
+        publish(2)
+        self.proxy.spoil("POST", "answer")
+        publish(3, 4)
+        self.refusal(self.publisher.pipe, "t", [TOO_DEEP])
+        publish(5, 6)
+        keys = [batch.headers["idempotency-key"].split(".") for batch in self.batches()]
+        prefixes = list(dict.fromkeys(prefix for prefix, _ in keys))
+        self.assertEqual(
+            " ".join(f"{prefixes.index(prefix)}.{number}" for prefix, number in keys),
+            "0.0 0.1 0.2 0.2 0.3 0.3 1.0 1.1 2.0 2.1",
+        )
+        self.assertEqual({batch.headers["prefer"] for batch in self.batches()}, {"chained-keys"})
+        self.assertEqual(self.stored(), [*range(7)])
+
     def test_a_refusal_after_doubt_repeats_no_event(self):
         self.hold()
         self.call(self.send_all, [("t", number) for number in range(4)])
@@ -595,6 +616,22 @@ class Programs(flavors.Case):
             with self.subTest(ending):
                 self.assertEqual(program.wait_exit(), 0, program.err)
                 self.assertIn(f'for bus "{self.bus}"', "".join(program.err))
+
+    def test_a_child_process_starts_a_chain_of_its_own(self):
+        self.run_script(
+            """
+            with headway.Client().publisher(bus) as publisher:
+                publisher.pipe("t", [1])
+                if os.fork() != 0:
+                    os.wait()
+                publisher.pipe("t", [2])"""
+        )
+        keys = [batch.headers["idempotency-key"].split(".") for batch in self.proxy.seen("POST")]
+        self.assertEqual(
+            [(prefix == keys[0][0], number) for prefix, number in keys],
+            [(True, "0"), (False, "0"), (True, "1")],
+        )
+        self.assertEqual([event.data for event in self.direct.history(self.bus)], [1, 2, 2])
 
     def test_a_child_process_sends_only_its_own_events(self):
         self.proxy.spoil("parent", (503, {}, ""))

@@ -8,6 +8,7 @@ removes entries from there.
 """
 from __future__ import annotations
 
+import base64
 import collections
 import copy
 import dataclasses
@@ -26,8 +27,8 @@ from ._types import Duration, Error, Json, encode_and_warn, log, to_ms
 BUFFER_EVENTS, BUFFER_BYTES = 8192, 4 << 20
 BATCH_EVENTS, BATCH_BYTES = 4096, 1 << 20
 JOIN_BYTES = 64 << 10  # the most text that a pipe joins into one event
-# Seconds between the starts of two batches that no call waits for. Each batch has an idempotency
-# key, and at this pace the keys of ten minutes stay below the 65 536 that a bus keeps.
+# Seconds between the starts of two batches that no call waits for. A headwayd before 0.10 keeps the
+# idempotency key of each batch, and at this pace those of ten minutes stay below its 65 536.
 BATCH_INTERVAL = 0.01
 
 _OPTIONS = "type", "retain", "ttl", "meta", "principal", "priority"
@@ -113,6 +114,16 @@ def _check_confirmation(answer: Answer) -> None:
         raise Error("the answer has no ids, so it is not from headwayd", "invalid_answer")
 
 
+def _start_chain() -> str:
+    """Returns the first key of a chain. headwayd forgets each key when it accepts the next one."""
+    return f"{base64.urlsafe_b64encode(os.urandom(15)).decode()}.0"
+
+
+def _continue_chain(key: str) -> str:
+    prefix, number = key.split(".")
+    return f"{prefix}.{int(number) + 1}"
+
+
 class Batch:
     """The events that are being published, until each is published or has failed.
 
@@ -121,14 +132,15 @@ class Batch:
 
     The idempotency key changes only after headwayd has accepted a request. If an attempt was in
     doubt and its repetition is refused, the halves therefore have the same key, and cannot be
-    published in addition to the whole.
+    published in addition to the whole. A copy of a request in doubt may still be on its way, so
+    its key ends the chain, and headwayd keeps that key until it expires.
     """
 
-    def __init__(self, entries: list[Entry], retry_for: float, timeout: float) -> None:
+    def __init__(self, entries: list[Entry], key: str, retry_for: float, timeout: float) -> None:
         self.parts = [entries]  # a stack, whose top is sent next
         self.retry_for, self.timeout = retry_for, timeout
-        self.key = os.urandom(16).hex()
-        self.is_key_in_doubt = False
+        self.key = key
+        self.is_key_in_doubt = self.is_key_sent = self.has_failed = False
         # Whether the batch waits for room in a full queue. After it has once waited in vain, its
         # remaining parts fail without waiting.
         self.awaits_room = True
@@ -162,12 +174,13 @@ class Batch:
                 self._end_part()
                 return None
             self.body = b"[%s]" % b",".join([entry.text for entry in part])
-        self.is_in_flight = True
-        headers = {"Idempotency-Key": self.key}
+        self.is_in_flight = self.is_key_sent = True
+        headers = {"Idempotency-Key": self.key, "Prefer": "chained-keys"}
         return Request("POST", path, self.body, headers, deadline=self.deadline)
 
     def accept(self) -> None:
-        self.key, self.is_key_in_doubt = os.urandom(16).hex(), False
+        self.key = _start_chain() if self.is_key_in_doubt else _continue_chain(self.key)
+        self.is_key_in_doubt = self.is_key_sent = False
         for entry in self._end_part():
             if entry.report is not None:
                 entry.report.note_success()
@@ -236,6 +249,7 @@ class Outbox:
         # No pipe in `holders` is due before this time.
         self.due = math.inf
         self.batch: Batch | None = None
+        self.next_key: str | None = None  # for the next batch, unless that starts a new chain
         self.batch_end = 0  # the number of the first event after the batch
         self.next_batch_at = -math.inf
         # Events with a number below this one are sent without waiting for `next_batch_at`.
@@ -374,7 +388,8 @@ class Outbox:
             entries.append(entry)
         self.batch_end = entries[-1].number + 1
         self.next_batch_at = time.monotonic() + BATCH_INTERVAL
-        return Batch(entries, self.retry_for, self.timeout)
+        key, self.next_key = self.next_key or _start_chain(), None
+        return Batch(entries, key, self.retry_for, self.timeout)
 
     def _remove_settled(self, batch: Batch) -> None:
         end = batch.parts[-1][0].number if batch.parts else self.batch_end
@@ -382,6 +397,7 @@ class Outbox:
             self.entries.popleft()
         if not batch.parts:
             self.batch = None
+            self.next_key = None if batch.is_key_sent or batch.has_failed else batch.key
 
     def next_request(self) -> Request | None:
         """Returns None if there is nothing to send yet."""
@@ -410,6 +426,7 @@ class Outbox:
             error = Error(f"cannot publish: {cause!r}", "unavailable")
             error.in_doubt = True
         pause, failed = self.batch.reject(error)
+        self.batch.has_failed |= bool(failed)
         self.obstacle = None if failed else str(error)
         if self.batch.is_key_in_doubt:
             error.in_doubt, error.args = True, (f"{error}; the events may have been published",)
