@@ -57,7 +57,7 @@ class Chains(ChainCase):
         with contextlib.closing(self.daemon.http()) as connection:
             token = ask(connection, "POST", "/tokens", {"name": "t", "rights": "publish *"})[1]
             headers = {"Authorization": f"Bearer {token['token']}", "Prefer": "chained-keys"}
-            for bus, number in itertools.product(range(32), range(250)):
+            for bus, number in itertools.product(range(64), range(250)):
                 headers["Idempotency_Key"] = f"{'p' * 124}.{number}"
                 status, answer = ask(connection, "POST", f"/bus/b{bus}/topics/t", 1, **headers)
                 self.assertEqual(status, 200, (bus, number, answer))
@@ -177,6 +177,7 @@ class Crashes(ChainCase):
             # An old release would publish a late copy again.
             for prefix, count in counts.items() if release is None else ():
                 late = send_all(self.daemon, [0, *range(count - 3, count)], prefix)
+                self.assertEqual(late[0], REFUSED)
                 self.assertLessEqual(set(late), {DUPLICATE, REFUSED})
         for prefix, count in counts.items():
             self.assertIn(send(self.daemon, count, prefix), (PUBLISHED, DUPLICATE))
