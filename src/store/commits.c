@@ -355,6 +355,9 @@ hw_commits_begin (HwStateStore *self)
       self->disk == NULL || gather (self))
     return;
   transaction = hw_transaction_new ();
+  /* A record has two copies, and a deferred one has only its row. So a stop leaves none deferred,
+   * and a backup only those of the commits after its request. */
+  transaction->may_defer = !self->is_stopping && self->cleanup.backup_step != HW_BACKUP_QUEUED;
   hw_durable_fill (&self->durable, transaction, self->engine->budget);
   if (move != NULL)
     hw_move_fill (move, &self->durable, transaction, hw_marks_get (&self->marks, move->log->name));

@@ -47,6 +47,7 @@ struct _HwDisk
   gboolean is_replaced; /* the file has a new inode, and the directory is not synced yet */
   gint64 next_repair_us;
   gboolean has_committed;
+  gboolean is_repaired; /* since the last commit */
 };
 
 /* --- In the thread --------------------------------------------------------------------------- */
@@ -77,26 +78,41 @@ work_or_repair (HwDisk *self, HwDiskWork work, gpointer data, GError **error)
     }
   g_clear_pointer (&self->rewrite, hw_rewrite_free);
   g_clear_pointer (&self->sqlite, hw_sqlite_free);
-  self->is_replaced = TRUE;
+  self->is_replaced = self->is_repaired = TRUE;
   if (hw_repair (self->path, failure->message, error) && try_work (self, work, data, error))
     return TRUE;
   self->next_repair_us = g_get_monotonic_time () + REPAIR_PAUSE_US;
   return FALSE;
 }
 
-static gboolean
-write_transaction (HwSqlite *sqlite, gpointer transaction, GError **error)
+typedef struct
 {
-  return hw_transaction_commit (transaction, sqlite, error);
+  HwDisk *disk;               /* borrowed */
+  HwTransaction *transaction; /* borrowed */
+  guint64 serial;             /* (out) */
+} Commit;
+
+/* The first commit stores the records that the start has reconstructed, so that repeated crashes
+ * do not add up deferred rows. A repair may have dropped rows from which records derive, so those
+ * records are stored at once too, even by the transaction that has run into the damage. */
+static gboolean
+write_transaction (HwSqlite *sqlite, gpointer data, GError **error)
+{
+  Commit *job = data;
+  HwDisk *self = job->disk;
+  gboolean may_defer = job->transaction->may_defer && self->has_committed && !self->is_repaired;
+
+  job->serial =
+    hw_appends_prepare (&self->appends, job->transaction, self->folder->serial, may_defer);
+  return hw_transaction_commit (job->transaction, sqlite, error);
 }
 
 static void
 commit (HwDisk *self, HwTransaction *transaction, GError **error)
 {
-  guint64 serial = self->folder->serial + 1;
+  Commit job = { .disk = self, .transaction = transaction };
 
-  hw_appends_prepare (&self->appends, transaction, serial, self->has_committed);
-  if (!work_or_repair (self, write_transaction, transaction, error))
+  if (!work_or_repair (self, write_transaction, &job, error))
     {
       transaction->may_use_ids = hw_folder_give_up_marks (self->folder);
       return;
@@ -105,10 +121,11 @@ commit (HwDisk *self, HwTransaction *transaction, GError **error)
   hw_appends_confirm (&self->appends, transaction);
   if (self->rewrite != NULL)
     hw_rewrite_repeat (self->rewrite, transaction);
-  hw_folder_confirm (self->folder, serial);
+  hw_folder_confirm (self->folder, job.serial);
   if (!self->has_committed)
     hw_folder_delete_old_table (self->folder);
   self->has_committed = TRUE;
+  self->is_repaired = FALSE;
 }
 
 /* The next job opens the new file. */
@@ -166,7 +183,11 @@ run_job (HwDisk *self, Job *job)
   else if (job->compaction != NULL)
     work_or_repair (self, compact, self, &job->error);
   else
-    commit (self, job->transaction, &job->error);
+    {
+      commit (self, job->transaction, &job->error);
+      /* Thousands of deferred records may have been added, which the main loop should not free. */
+      g_tree_remove_all (job->transaction->records);
+    }
 }
 
 /* Returns: (transfer full) (nullable): NULL if hw_disk_free() waits, and no job is left. */
@@ -270,10 +291,16 @@ load (HwDisk *self, HwRecords **records, GError **error)
 
   if (g_stat (self->path, &status) < 0 && errno != ENOENT)
     return hw_set_io_error (error, errno, "cannot access the database");
-  if (status.st_size > 0)
-    return work_or_repair (self, read_records, &(Load){ &self->appends, records }, error);
   /* The first commit creates the file, so that headwayd starts on a full disk too. */
-  *records = hw_records_new ();
+  if (status.st_size == 0)
+    *records = hw_records_new ();
+  else if (!work_or_repair (self, read_records, &(Load){ &self->appends, records }, error))
+    return FALSE;
+  /* If a crash has left the file `lock` behind the database, it cannot tell whether the repair has
+   * dropped deferred rows. Without a serial number, the store assumes that it has. */
+  if (self->is_repaired &&
+      hw_records_get_number (*records, HW_RECORD_SERIAL) > self->folder->serial)
+    g_tree_remove (*records, HW_RECORD_SERIAL);
   return TRUE;
 }
 

@@ -15,7 +15,7 @@ G_BEGIN_DECLS
  *   closed/NAME, floor  the last ids of closed buses (marks.h)
  *   floor-hides-loss    see HwMarks
  *   head/N              the range of the events of log number N (rows.h)
- *   head/serial         counts the transactions (folder.h)
+ *   head/serial         grows with each transaction (appends.h, folder.h)
  *   group/NAME/…        records that the engine attaches to a bus (HW_RECORD_OF_BUS)
  *   snapshot/NAME       the snapshot of a cluster bus
  *   log/N/group/…       records that the engine attaches to log number N (HW_RECORD_OF_LOG)
@@ -24,6 +24,7 @@ G_BEGIN_DECLS
  */
 typedef GTree HwRecords;
 
+#define HW_RECORD_HEAD     "head/%" G_GUINT64_FORMAT
 #define HW_RECORD_SERIAL   "head/serial"
 #define HW_RECORDS_OF_LOG  "log/%" G_GUINT64_FORMAT "/"
 #define HW_RECORDS_OF_KEYS HW_RECORDS_OF_LOG "key/"

@@ -17,7 +17,6 @@
 /* Held events are released one by one, and each release writes the rest of its row again. */
 #define HELD_ROW_BYTES 900
 
-#define HEAD_NAME "head/%" G_GUINT64_FORMAT
 #define HEAD_TEXT                                                                                  \
   "%" G_GUINT64_FORMAT " %" G_GUINT64_FORMAT " %" G_GUINT64_FORMAT " %" G_GUINT64_FORMAT           \
   " %" G_GINT64_FORMAT " %" G_GUINT64_FORMAT
@@ -283,14 +282,14 @@ hw_head_save (const HwHead *self, HwRecords *records)
   char *text = g_strdup_printf (HEAD_TEXT, self->first_id, self->last_id, self->first_total,
                                 self->total, self->first_us, self->key_bytes);
 
-  hw_records_put (records, text, HEAD_NAME, self->number);
+  hw_records_put (records, text, HW_RECORD_HEAD, self->number);
 }
 
 /* Leaves @self as it is if there is no record, or one that cannot be parsed. */
 static gboolean
 parse_head (HwHead *self, HwRecords *records)
 {
-  g_autofree char *name = g_strdup_printf (HEAD_NAME, self->number);
+  g_autofree char *name = g_strdup_printf (HW_RECORD_HEAD, self->number);
   const char *text = g_tree_lookup (records, name);
   HwHead head = *self;
 

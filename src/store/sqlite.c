@@ -721,6 +721,16 @@ hw_sqlite_read (
 }
 
 gboolean
+hw_sqlite_find_next_row (HwSqlite *self, const HwHead *head, gboolean *is_found, GError **error)
+{
+  sqlite3_stmt *statement = bind_log (self, OLDEST, head->number, head->last_id + 1);
+
+  if (sqlite3_step (statement) == SQLITE_ROW)
+    *is_found |= get_number (statement, 0) - get_number (statement, 3) == head->last_id;
+  return finish (self, statement, error);
+}
+
+gboolean
 hw_sqlite_delete_row (HwSqlite *self, const HwRow *row, GError **error)
 {
   return run (self, bind_log (self, DELETE_ROW, row->number, row->last_id), error);

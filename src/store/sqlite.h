@@ -51,6 +51,11 @@ gboolean hw_sqlite_sweep (HwSqlite *self,
                           guint64 *swept_id,
                           gboolean *has_more,
                           GError **error);
+/* Sets @is_found, (inout), if a row begins right behind @head, even a damaged one. */
+gboolean hw_sqlite_find_next_row (HwSqlite *self,
+                                  const HwHead *head,
+                                  gboolean *is_found,
+                                  GError **error);
 gboolean hw_sqlite_delete_row (HwSqlite *self, const HwRow *row, GError **error);
 /* Deletes all rows of log @number that end at or before @last_id. */
 gboolean hw_sqlite_delete_rows (HwSqlite *self, guint64 number, guint64 last_id, GError **error);

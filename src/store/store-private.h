@@ -78,6 +78,7 @@ struct _HwStateStore
   gint64 begun_us;
   GError *trouble; /* owned, nullable: why the last transaction has failed */
   guint retry_id;
+  gboolean is_stopping;
   HwPolled gathered; /* its turn ends the wait for further batches */
   int timer_fd;      /* owned: the timerfd that wakes `gathered`; -1: none */
   gint64 timer_us;   /* when `timer_fd` expires */

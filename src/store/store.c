@@ -253,6 +253,7 @@ hw_state_store_close (HwStateStore *self, guint64 rings_bytes, GError **error)
 
   if (self->disk == NULL || self->engine == NULL)
     return TRUE;
+  self->is_stopping = TRUE;
   while (self->moves.length > 0 || (self->durable.turns.weight > 0 && self->trouble == NULL))
     {
       hw_commits_abort_move (self, NULL, hw_error_new_stopping ());

@@ -263,8 +263,8 @@ write_part (
       !hw_sqlite_sweep_records (sqlite, part->head.number, budget, &part->must_sweep, error))
     return FALSE;
   if (part->is_deleted && !part->must_sweep)
-    hw_records_put (heads, NULL, "head/%" G_GUINT64_FORMAT, part->head.number);
-  else
+    hw_records_put (heads, NULL, HW_RECORD_HEAD, part->head.number);
+  else if (!part->is_append)
     hw_head_save (part->feeds_reserve ? &former : &part->head, heads);
   return TRUE;
 }
@@ -294,7 +294,7 @@ write_all (HwTransaction *self, HwRecords *heads, HwSqlite *sqlite, GError **err
   /* No log is always behind those that use up the room. */
   guint first = (guint) g_random_int_range (0, (gint32) MAX (self->parts->len, 1));
 
-  if (!self->is_append && !hw_sqlite_write_records (sqlite, self->records, error))
+  if (!hw_sqlite_write_records (sqlite, self->records, error))
     return FALSE;
   self->has_deleted = may_delete_text (self->records);
   for (guint i = 0; i < self->parts->len; i++)
@@ -308,7 +308,7 @@ write_all (HwTransaction *self, HwRecords *heads, HwSqlite *sqlite, GError **err
   if (self->may_exceed &&
       !hw_sqlite_shed_segments (sqlite, self->drops_index, &self->lacks_index, error))
     return FALSE;
-  return self->is_append || hw_sqlite_write_records (sqlite, heads, error);
+  return hw_sqlite_write_records (sqlite, heads, error);
 }
 
 /* A repair may run the transaction again, which must then find its parts as they were. */

@@ -18,6 +18,7 @@ typedef struct
   guint64 unindexed_id; /* (inout): see hw_topic_index_extend() */
   gboolean catches_up;  /* indexes that segment */
   gboolean omits_index; /* nobody will search the rows */
+  gboolean is_append;   /* writes no head, see HwAppends */
   gboolean is_deleted;  /* the records of the log go with its last row */
 
   /* With `feeds_reserve`, a trim for `keep_bytes` only reads its rows, and moves `head` only here.
@@ -39,11 +40,11 @@ typedef struct
  */
 typedef struct
 {
-  HwRecords *records;   /* owned */
+  HwRecords *records;   /* owned; the commit empties it */
   GPtrArray *parts;     /* owned, of HwPart */
   guint64 max_bytes;    /* of the database and its write-ahead log */
   gboolean may_exceed;  /* the transaction does not fail at that limit */
-  gboolean is_append;   /* writes no records, see HwAppends */
+  gboolean may_defer;   /* FALSE: it writes all deferred records, see HwAppends */
   gboolean drops_index; /* the oldest part of it, to make room */
 
   /* A commit fills these in. */

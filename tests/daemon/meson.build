@@ -64,6 +64,20 @@ test('daemon-stalls-dbus-broker', python,
   timeout: 180,
 )
 
+deferred_env = get_option('b_sanitize') == 'none' ? disk_env : test_env
+deferred_long_env = deferred_env
+deferred_long_env.set('HEADWAY_LONG', '1')
+foreach name, env : {'daemon-deferred': deferred_env, 'daemon-deferred-long': deferred_long_env}
+  test(name, python,
+    args: files('test-daemon-deferred.py'),
+    env: env,
+    depends: [daemon_files, command_files, get_variable('failing_disk', [])],
+    suite: name.endswith('-long') ? 'long' : extended_integration,
+    protocol: 'tap',
+    timeout: 900,
+  )
+endforeach
+
 if get_option('b_sanitize') == 'none'
   test('daemon-keyed-lines', python,
     args: files('test-daemon-keyed-lines.py'),
