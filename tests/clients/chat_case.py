@@ -16,8 +16,13 @@ def commands(part, changes=None):
 class ChatCase(SiteCase):
     """A subclass names the interpreter of the back end in `language`."""
 
+    settings = {}  # those of headwayd that differ from the defaults
+
     def setUp(self):
-        self.headwayd = self.daemon(arguments=[f"--set=http-host-names={SITE_NAME}"])
+        settings = {"http-host-names": SITE_NAME, **self.settings}
+        self.headwayd = self.daemon(
+            arguments=[f"--set={name}={value}" for name, value in settings.items()]
+        )
         self.folder = self.headwayd.folder
         path = f'{os.path.dirname(os.environ["HEADWAY"])}:/usr/bin:{os.environ["PATH"]}'
         self.environment = dict(self.headwayd.environment, PATH=path)

@@ -6,7 +6,7 @@ clients_env = test_env
 clients_env.append('PYTHONPATH', meson.project_source_root() / 'tests/cluster')
 long_clients_env = clients_env
 long_clients_env.set('HEADWAY_LONG', '1')
-foreach client : ['qwen-sdk', 'eventsource', 'browser-module', 'bus', 'chromium', 'demo', 'docs-clients', 'docs-events', 'docs-flood', 'docs-gdbus', 'docs-handlers', 'docs-jobs', 'docs-logs', 'docs-qt', 'docs-readers', 'docs-recipes', 'docs-server', 'docs-streaming', 'docs-web', 'firefox', 'page', 'page-jobs', 'readme', 'openapi', 'sse-clients']
+foreach client : ['qwen-sdk', 'eventsource', 'browser-module', 'bus', 'chromium', 'demo', 'docs-busy-site', 'docs-clients', 'docs-events', 'docs-flood', 'docs-gdbus', 'docs-handlers', 'docs-jobs', 'docs-logs', 'docs-qt', 'docs-readers', 'docs-recipes', 'docs-server', 'docs-streaming', 'docs-web', 'firefox', 'page', 'page-jobs', 'readme', 'openapi', 'sse-clients']
   test('client-' + client, python,
     args: files('test-@0@.py'.format(client)),
     env: clients_env,
@@ -46,16 +46,16 @@ static_library('examples', '../../docs/examples/c-codegen.c', '../../docs/exampl
   build_by_default: false,
 )
 
-foreach client : ['browser-module', 'browser-tabs', 'chromium', 'docs-flood', 'docs-logs', 'docs-qt', 'docs-readers', 'docs-recipes', 'docs-server', 'docs-streaming', 'docs-web', 'openapi', 'page', 'page-jobs', 'sse-clients']
+foreach client : ['browser-module', 'browser-tabs', 'chromium', 'docs-busy-site', 'docs-flood', 'docs-logs', 'docs-qt', 'docs-readers', 'docs-recipes', 'docs-server', 'docs-streaming', 'docs-web', 'openapi', 'page', 'page-jobs', 'sse-clients']
   test('client-@0@-long'.format(client), python,
     args: files('test-@0@.py'.format(client)),
     env: long_clients_env,
     depends: [command_files, daemon_files],
     protocol: 'tap',
     suite: 'long',
-    timeout: 600,
-    # The frames of the page are counted on a quiet machine.
-    kwargs: client == 'page' ? alone : {},
+    timeout: client == 'docs-busy-site' ? 1800 : 600,
+    # The frames of the page are counted on a quiet machine, and the busy site needs two cores.
+    kwargs: client in ['docs-busy-site', 'page'] ? alone : {},
   )
 endforeach
 

@@ -8,12 +8,10 @@ import collections
 import contextlib
 import json
 import os
-import resource
 import signal
 
 import harness
-from browser import SITE_NAME
-from chat_case import ChatCase
+from chat_visitors import Site, VisitorCase, for_each, read_status
 from support import IS_LONG, long, require
 
 # all users, those that ask during each flood, and the flooder's streams and questions
@@ -31,75 +29,7 @@ COOKIES = [
 ]
 
 
-async def for_each(items, at_once, function):
-    async def run():
-        for item in items:
-            await function(item)
-
-    items = iter(items)
-    await asyncio.gather(*(run() for _ in range(at_once)))
-
-
-async def read_status(reader):
-    return int((await reader.readuntil(b"\r\n\r\n"))[9:12])
-
-
-class Site:
-    """The requests of the page, without a browser."""
-
-    def __init__(self, port):
-        self.port = port
-
-    async def begin(self, line, cookie, body=""):
-        """Sends a request, and does not wait for its answer."""
-        reader, writer = await asyncio.open_connection("127.0.0.1", self.port, limit=1 << 20)
-        host = f"{SITE_NAME}:{self.port}"
-        cookie = f"Cookie: {cookie}\r\n" if cookie else ""
-        writer.write(
-            f"{line} HTTP/1.0\r\nHost: {host}\r\nOrigin: http://{host}\r\n"
-            f"{cookie}Content-Length: {len(body)}\r\n\r\n{body}".encode()
-        )
-        return reader, writer
-
-    async def send(self, line, user, body=""):
-        reader, writer = await self.begin(line, user and f"chat_user={user}", body)
-        return reader, writer, await read_status(reader)
-
-    async def call(self, user, name, body=""):
-        """Returns None if the call is refused."""
-        reader, writer, status = await self.send(f"POST /api/{name}", user, body)
-        with contextlib.closing(writer):
-            return json.loads(await reader.read()) if status == 200 else None
-
-    def open(self, user, answer, ticket):
-        query = f"ticket={ticket}&after={answer['after']}"
-        return self.send(f"GET /bus/{answer['bus']}/events?{query}", user)
-
-    async def read(self, user, answer):
-        """Returns the words of an answer, or says what is wrong with it."""
-        ticket = await self.call(user, "ticket", answer["topic"])
-        reader, writer, status = await self.open(user, answer, ticket)
-        words = []
-        with contextlib.closing(writer):
-            async for line in reader:
-                event = json.loads(line[5:]) if line.startswith(b"data:") else {"type": None}
-                if event["type"] == "message":
-                    words += event["data"].split()
-                elif event["type"] == "job_done":
-                    return words
-                elif event["type"] in ("gap", "closed") or b'"truncated":true' in line:
-                    return "lost" if event["type"] != "closed" else "turned away"
-        return f"cut off with the status {status}"
-
-
 class Flood:
-    @classmethod
-    def setUpClass(cls):
-        """This test starts no browser."""
-        resource.setrlimit(
-            resource.RLIMIT_NOFILE, [resource.getrlimit(resource.RLIMIT_NOFILE)[1]] * 2
-        )
-
     def command(self, name):
         """The back end gets the usual limit of open files, not that of this test."""
         return "prlimit", "--nofile=1024:", *super().command(name)
@@ -259,11 +189,11 @@ class Flood:
         self.assertGreaterEqual(faults.get(("after a reload", "lost"), 0), USERS, faults)
 
 
-class NodeTest(Flood, ChatCase):
+class NodeTest(Flood, VisitorCase):
     language = "node"
 
 
-class PythonTest(Flood, ChatCase):
+class PythonTest(Flood, VisitorCase):
     language = "python3"
 
 
