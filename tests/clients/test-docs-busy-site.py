@@ -72,6 +72,10 @@ class BusySiteTest(VisitorCase):
     def start_worker(self):
         return self.start(*self.command("worker"))
 
+    def describe_group(self, bus):
+        (group,) = json.loads(self.shell(f"headway group list {bus} --json"))
+        return group
+
     def state_bytes(self):
         metrics = self.shell("headway metrics")
         return int(re.search(r'(?m)^headway_memory_bytes{kind="state"} (\d+)$', metrics)[1])
@@ -98,8 +102,8 @@ class BusySiteTest(VisitorCase):
             await watcher.wait()
 
     async def check_page(self, user, answer):
-        async with asyncio.timeout(ANSWER_PATIENCE):
-            words = await self.site.read(user, answer, reconnects=True)
+        reading = self.site.read(user, answer, reconnects=True)
+        words = await asyncio.wait_for(reading, ANSWER_PATIENCE)
         if answer["id"] in self.killed:
             self.assertEqual(words, "failed", answer)
         else:
@@ -155,6 +159,9 @@ class BusySiteTest(VisitorCase):
         await asyncio.wait([self.outcomes[job] for job in self.killed])
 
         await self.run_until(2 / 3)
+        # A relay that is slower than the workers would keep the pages waiting longer and longer.
+        relay = await asyncio.to_thread(self.describe_group, "outcomes")
+        self.assertLessEqual(relay["waiting"], ASKING, relay)
         await self.fill_workers()
         # Answers end and users ask while headwayd is away.
         self.release_answers()
@@ -174,9 +181,9 @@ class BusySiteTest(VisitorCase):
 
     async def run_site(self):
         self.began = time.monotonic()
-        # gather() raises only the first failure, and asyncio.run() then cancels the other tasks.
         users = asyncio.gather(self.disrupt(), *map(self.send_users, range(ASKING)))
         watching = asyncio.create_task(self.watch_outcomes())
+        # The first failure ends the run, and asyncio.run() then cancels the other tasks.
         await next(asyncio.as_completed([users, watching]))
         await for_each(self.latest, 10, self.reload)
 
@@ -184,7 +191,7 @@ class BusySiteTest(VisitorCase):
         before = self.state_bytes()
         asyncio.run(self.run_site())
         self.assertEqual(len(self.latest), USERS)
-        (group,) = json.loads(self.shell("headway group list questions --json"))
+        group = self.describe_group("questions")
         self.assertEqual((group["failed"], group["discarded"]), (0, CONCURRENCY))
         growth = (self.state_bytes() - before) // self.asked
         print(f"# {self.asked} answers, and {growth} bytes of state for each")

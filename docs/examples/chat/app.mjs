@@ -11,6 +11,7 @@ const QUESTION_MAX = 100_000; // characters
 const UNANSWERED_MAX = 10; // questions of one user
 const LISTED_MAX = 50; // answers of one user
 const client = new Client();
+const relayClient = new Client(); // so that outcomes do not wait behind the calls of visitors
 const answers = new Map(); // by user; a stand-in for your database
 const latestCalls = new Map(); // by user
 
@@ -21,9 +22,9 @@ function busOf(user) {
   return [`answers.${user}`, { storage: 'durable', expireSeconds: 30 * DAY, maxSubscribers: 64 }];
 }
 
-async function ensureBus(user) {
+async function ensureBus(user, caller = client) {
   const [bus, options] = busOf(user);
-  await client.createBus(bus, options);
+  await caller.createBus(bus, options);
   return bus;
 }
 
@@ -73,9 +74,10 @@ function inTurn(user, call) {
 
 /** Passes the outcome of a question on to the bus of its user. */
 async function relay({ topic: user, data, event: { type } }) {
-  await client.publish(await ensureBus(user), `${user}.${data.id}`, data, { type });
+  const bus = await ensureBus(user, relayClient);
+  await relayClient.publish(bus, `${user}.${data.id}`, data, { type });
   // A failed job takes room in the queue until it is discarded.
-  if (type === 'job_failed') await client.cancelJobs('questions', { ids: [data.id] });
+  if (type === 'job_failed') await relayClient.cancelJobs('questions', { ids: [data.id] });
 }
 
 const server = createServer(async (request, response) => {
@@ -93,5 +95,5 @@ const server = createServer(async (request, response) => {
   }
 }).listen({ port: 8000, host: '127.0.0.1', backlog: 4096 });
 
-await client.work('outcomes', 'relay', relay, { concurrency: 20, leaseMs: 5000 });
+await relayClient.work('outcomes', 'relay', relay, { concurrency: 100, leaseMs: 5000 });
 server.close();

@@ -16,6 +16,7 @@ QUESTION_MAX = 100_000  # characters
 UNANSWERED_MAX = 10  # questions of one user
 LISTED_MAX = 50  # answers of one user
 client = headway.Client()
+relay_client = headway.Client()  # so that outcomes do not wait behind the calls of visitors
 answers: dict[str, list[dict[str, Any]]] = {}  # by user; a stand-in for your database
 locks: dict[str, threading.Lock] = {}  # by user
 
@@ -28,9 +29,9 @@ def bus_of(user: str) -> tuple[str, dict[str, Any]]:
     return f"answers.{user}", dict(storage="durable", expire_seconds=30 * DAY, max_subscribers=64)
 
 
-def ensure_bus(user: str) -> str:
+def ensure_bus(user: str, caller: headway.Client = client) -> str:
     bus, options = bus_of(user)
-    client.create_bus(bus, **options)
+    caller.create_bus(bus, **options)
     return bus
 
 
@@ -75,10 +76,10 @@ def handle(path: str, user: str, body: str) -> tuple[int, object]:
 def relay(report: headway.Job) -> None:
     """Passes the outcome of a question on to the bus of its user."""
     user, job, kind = report.topic, report.data["id"], report.event.type
-    client.publish(ensure_bus(user), f"{user}.{job}", report.data, type=kind)
+    relay_client.publish(ensure_bus(user, relay_client), f"{user}.{job}", report.data, type=kind)
     # A failed job takes room in the queue until it is discarded.
     if kind == "job_failed":
-        client.cancel_jobs("questions", [job])
+        relay_client.cancel_jobs("questions", [job])
 
 
 class Handler(BaseHTTPRequestHandler):
@@ -102,4 +103,4 @@ class Server(ThreadingHTTPServer):
 
 
 threading.Thread(target=Server(("127.0.0.1", 8000), Handler).serve_forever, daemon=True).start()
-client.work("outcomes", "relay", relay, concurrency=20, lease=5)
+relay_client.work("outcomes", "relay", relay, concurrency=100, lease=5)
