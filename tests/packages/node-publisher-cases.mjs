@@ -172,35 +172,63 @@ export async function aLateCopyOfABatchIsNotPublishedAgain(bus) {
 function startCrowd(bus, count) {
   const sockets = { opened: 0, expired: 0, open: new Set() };
   subscribe('net.client.socket', ({ socket }) => {
+    const began = performance.now();
     socket.on('connect', () => sockets.open.add(socket) && sockets.opened++);
-    socket.on('timeout', () => sockets.expired++);
-    socket.on('close', () => sockets.open.delete(socket));
+    socket.on('close', () => {
+      if (sockets.open.delete(socket) && performance.now() - began > 4000) sockets.expired++;
+    });
   });
   const publishers = range(count).map(() => client.publisher(bus));
   return [sockets, () => Promise.all(publishers.map((each) => each.pipe('t', [1])))];
 }
 
+const forbidUndici = () => delete globalThis.WebAssembly;
+
+/** Sends batches until undici has sent one, and returns a function that counts such batches. */
+async function makeBusy(busyClient, bus) {
+  let count = 0;
+  subscribe('undici:request:trailers', () => count++);
+  // The time stands still, so that the answers count as quick on a busy machine too.
+  const now = performance.now();
+  performance.now = () => now;
+  const publisher = busyClient.publisher(`${bus}.busy`);
+  while (count === 0) await publisher.pipe('t', [1]);
+  delete performance.now;
+  return () => count;
+}
+
 async function checkThatConnectionsAreKept(bus, count) {
   const [sockets, sendAll] = startCrowd(bus, count);
-  const listWhatKeepsAlive = () =>
-    process.getActiveResourcesInfo().filter((name) => /PipeWrap|Timeout/.test(name));
-  const before = listWhatKeepsAlive();
+  async function listWhatKeepsAlive() {
+    await new Promise(setImmediate);
+    return process.getActiveResourcesInfo().filter((name) => /PipeWrap|Timeout/.test(name));
+  }
+  const before = await listWhatKeepsAlive();
   for (let round = 0; round < 4; round++) await sendAll();
   // On a busy machine, a round can last until an idle connection expires.
   assert.ok(sockets.opened > 64 && sockets.opened <= count + sockets.expired, `${sockets.opened}`);
-  assert.deepEqual(listWhatKeepsAlive(), before);
+  assert.deepEqual(await listWhatKeepsAlive(), before);
   client.close();
-  await until(() => sockets.open.size === 0);
+  assert.ok([...sockets.open].every(({ destroyed }) => destroyed));
   assert.equal(parseInt(await client.position(bus)), 4 * count);
 }
 
 export async function publishersKeepTheirConnectionsButNotTheProcess(bus) {
+  forbidUndici();
   await checkThatConnectionsAreKept(bus, 150);
 }
 
 // @long
 export async function aThousandPublishersKeepTheirConnections(bus) {
+  forbidUndici();
   await checkThatConnectionsAreKept(bus, 1000);
+}
+
+// @long
+export async function aThousandPublishersKeepTheirConnectionsWithUndici(bus) {
+  const countFast = await makeBusy(client, bus);
+  await checkThatConnectionsAreKept(bus, 1000);
+  assert.ok(countFast() > 3000);
 }
 
 // @long
@@ -210,6 +238,35 @@ export async function theConnectionsOfABurstAreClosedFirst(bus) {
   assert.ok(sockets.opened > 64);
   await until(() => sockets.open.size <= 64);
   assert.equal(sockets.open.size, 64);
+  await makeBusy(client, bus);
+  await sendAll();
+  await until(() => sockets.open.size === 0);
+}
+
+export async function aBusyClientTellsRefusalFromDoubt(bus) {
+  const proxy = await startProxy({ retryMs: 0 });
+  const countFast = await makeBusy(proxy.client, bus);
+  const publisher = proxy.client.publisher(bus);
+  proxy.requests.length = 0;
+  const slow = answer(429, '{"error":"slow","code":"rate_limited","retryAfterMs":1}');
+  proxy.faults.push(loseAnswer, answer(502), answer(401), slow);
+  for (const inDoubt of [true, true, false])
+    await assert.rejects(publisher.pipe('t', [1]), { inDoubt });
+  for (const number of [2, 3]) await publisher.pipe('t', [number]);
+  assert.deepEqual([keysOf(proxy), await stored(bus)], ['a0 b0 c0 d0 d0 d1', [1, 2, 3]]);
+  assert.deepEqual([countFast(), proxy.requests.at(-1).headers.prefer], [6, 'chained-keys']);
+  proxy.close();
+  // The first batch may still meet the closed connection.
+  await assert.rejects(publisher.pipe('t', [4]));
+  await assert.rejects(publisher.pipe('t', [4]), { message: /cannot connect/, inDoubt: false });
+}
+
+// @long
+export async function aBusyClientDoesNotWaitForFakeTimers(bus) {
+  await makeBusy(client, bus);
+  globalThis.setTimeout = globalThis.setImmediate = () => ({ unref() {}, refresh() {} });
+  const publisher = client.publisher(bus);
+  for (const number of range(5)) await publisher.pipe('t', [number]);
 }
 
 export async function aBatchInDoubtIsResentUnchanged(bus) {

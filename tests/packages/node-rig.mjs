@@ -51,6 +51,7 @@ export async function startProxy(clientOptions = {}) {
     requests,
     faults,
     client: new Client({ address, onWarning, ...clientOptions }),
+    close: () => server.close().closeAllConnections(),
     cut: () => server.closeAllConnections(),
     /** Resolves when the next request has arrived, to a function that passes it on. */
     hold: () => new Promise((resolve) => faults.push((_response, pass) => resolve(pass))),

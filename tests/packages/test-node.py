@@ -376,19 +376,37 @@ class Publishing(rig.Case):
         self.finish(program)
 
     def test_no_batch_uses_a_connection_that_was_closed_while_the_program_was_blocked(self):
+        self.restart_while_blocked(fast_batches=0)
+
+    def test_no_batch_of_a_busy_client_uses_a_connection_that_was_closed(self):
+        self.restart_while_blocked(fast_batches=300)
+
+    def test_a_busy_client_needs_no_webassembly(self):
+        self.start_daemon()
+        code = """performance.now = () => 0;
+            const publisher = client.publisher('b');
+            for (const number of range(400)) await publisher.pipe('t', [number]);"""
+        self.finish(self.node(code, NODE_OPTIONS="--jitless"))
+
+    def restart_while_blocked(self, fast_batches):
         self.start_daemon().call("PUT", "/bus/b", {"storage": "durable"})
         program = self.node(
             """import { existsSync, writeSync } from 'node:fs';
+            import { subscribe } from 'node:diagnostics_channel';
             const impatient = new client.constructor({ retryMs: 0 });
             const publishers = range(300).map(() => impatient.publisher('b'));
             const sendAll = () => Promise.all(publishers.map((each) => each.pipe('t', [1])));
+            let [rounds, fast] = [1, 0];
+            subscribe('undici:request:trailers', () => fast++);
             await sendAll();
+            for (; fast < Number(process.env.FAST_BATCHES); rounds++) await sendAll();
             writeSync(1, 'blocked\\n');
             const cell = new Int32Array(new SharedArrayBuffer(4));
             do Atomics.wait(cell, 0, 0, 200); while (!existsSync(process.env.RESTARTED));
             await sendAll();
-            assert.equal((await stored()).length, 600);""",
+            assert.equal((await stored()).length, 300 * (rounds + 1));""",
             RESTARTED=f"{self.folder}/restarted",
+            FAST_BATCHES=str(fast_batches),
         )
         program.wait_lines(1)
         self.daemon.restart(signal.SIGKILL)

@@ -26,6 +26,7 @@ import {
   refuseUnknown,
   Retry,
 } from './errors.js';
+import { FastConnection } from './fast-connection.js';
 import { putBus, QUEUE } from './group-setup.js';
 import { Codec } from './json.js';
 import { BatchingPublisher } from './publisher.js';
@@ -123,6 +124,7 @@ function printWarning(message: string, cause?: unknown): void {
 /** A client of one headwayd. It connects when it is first used, and needs no closing. */
 export class Client {
   readonly #transport: Transport;
+  readonly #fast: FastConnection;
   readonly #retryMs: number;
   /**
    * Limits the concurrent calls, because `Promise.all()` over thousands of calls would otherwise
@@ -160,6 +162,7 @@ export class Client {
       { address, token, caFile },
       new Codec(Boolean(bigInt), this.#warn),
     );
+    this.#fast = new FastConnection(this.#transport);
   }
 
   get address(): string {
@@ -212,6 +215,7 @@ export class Client {
   publisher(bus: string, options: PublisherOptions = {}): Publisher {
     const to = {
       transport: this.#transport,
+      fast: this.#fast,
       bus,
       path: `${busPath(bus)}/events`,
       retryMs: this.#retryMs,
@@ -523,6 +527,7 @@ export class Client {
   /** Closes the idle connections. The client stays usable. */
   close(): void {
     this.#transport.closeIdle();
+    this.#fast.closeIdle();
   }
 
   #json<T = Data>(

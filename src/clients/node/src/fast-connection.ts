@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
-// A connection for the takes of a worker that drains a backlog of short jobs. Most of its time goes
-// into the HTTP client, and undici needs about half as much as node:http.
+// The connection of a worker that drains a backlog of short jobs, or the connections of a client
+// whose publishers are busy. Most of their time goes into the HTTP client, and undici needs about
+// half as much as node:http.
 //
 // Everything else stays with node:http. undici does not run on Node.js before 18.17, and loading it
 // takes as long as some hundred requests, so it is an optional dependency that is loaded when it
 // pays off.
-import { HeadwayError } from './errors.js';
-import { FRESH_MS, type Poll, SILENCE_MS, type Transport } from './transport.js';
+import { hasCode, HeadwayError } from './errors.js';
+import { areTimersFake } from './retry.js';
+import { FRESH_MS, type Poll, SILENCE_MS, SURPLUS_IDLE_MS, type Transport } from './transport.js';
 import type { Data } from './types.js';
 
 /**
@@ -14,7 +16,7 @@ import type { Data } from './types.js';
  * program's own `fetch()`.
  */
 const MODULE = 'undici/lib/dispatcher/client.js';
-/** The number of consecutive quick takes after which undici is loaded. */
+/** The number of consecutive quick answers after which undici is loaded. */
 const STREAK_MIN = 200;
 
 /** The part of undici's `Client` that is used. */
@@ -23,10 +25,23 @@ interface Dispatcher {
   destroy(error: Error | null, done: () => void): void;
 }
 
+declare const WebAssembly: { Memory: new (size: { initial: number }) => object };
+
+/**
+ * undici ends the process with an unhandled rejection if it cannot use WebAssembly, as with
+ * `--jitless` or a limit on the address space. Creating a memory fails in the same cases.
+ */
+async function loadUndici(): Promise<Data> {
+  new WebAssembly.Memory({ initial: 1 });
+  return (await import(/* webpackIgnore: true */ MODULE)).default;
+}
+
 export class FastConnection implements Poll {
   readonly #transport: Transport;
   #Client?: new (origin: string, options: object) => Dispatcher;
-  #client?: Dispatcher;
+  /** Each has one connection. The last is reused first, so that the surplus ones expire. */
+  readonly #idle: Dispatcher[] = [];
+  #latest?: Dispatcher;
   #streak = 0;
   #answeredAt = 0;
   #isLoading = false;
@@ -37,7 +52,7 @@ export class FastConnection implements Poll {
   }
 
   /**
-   * Counts the consecutive quick takes, and loads undici after enough of them. `isFull` says that
+   * Counts the consecutive quick answers, and loads undici after enough of them. `isFull` says that
    * the take got as many jobs as it asked for.
    */
   noteAnswer(isFull: boolean): void {
@@ -48,10 +63,15 @@ export class FastConnection implements Poll {
     this.#isLoading = true;
     const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
     if (major > 18 || minor >= 17)
-      import(/* webpackIgnore: true */ MODULE).then(
-        (module) => (this.#Client = module.default),
+      loadUndici().then(
+        (Client) => (this.#Client = Client),
         () => {},
       );
+  }
+
+  /** undici waits for the global setImmediate() before it reuses a connection. */
+  get #isUsable(): boolean {
+    return this.#Client !== undefined && !areTimersFake();
   }
 
   /**
@@ -59,41 +79,61 @@ export class FastConnection implements Poll {
    * hangUp() cannot end it.
    */
   get isDue(): boolean {
-    return (
-      this.#Client !== undefined &&
-      this.#streak > 1 &&
-      performance.now() - this.#answeredAt < FRESH_MS
-    );
+    return this.#isUsable && this.#streak > 1 && performance.now() - this.#answeredAt < FRESH_MS;
+  }
+
+  /**
+   * Sends a batch of a publisher. Once undici is loaded, it sends all batches, because each change
+   * between the two HTTP clients would open a connection for each publisher.
+   */
+  async sendBatch(path: string, body: string, headers: string[]): Promise<Data> {
+    if (this.#isUsable) {
+      // The connections that earlier batches have used would count twice toward the limits.
+      if (this.#idle.length === 0) this.#transport.closeIdle();
+      try {
+        return await this.post(path, body, headers);
+      } catch (error) {
+        // If nothing was sent, node:http tries too. It waits for room in the listen queue of a Unix
+        // socket, and its errors show whether the failure is permanent.
+        const { status, inDoubt } = error as HeadwayError;
+        if (!hasCode(error, 'unavailable') || status !== undefined || inDoubt) throw error;
+      }
+    }
+    const answer = await this.#transport.send({ method: 'POST', path, body, headers });
+    this.noteAnswer(true);
+    return answer;
   }
 
   /**
    * Sends a request with undici. `MODULE` is not a documented interface, so if it behaves
    * unexpectedly, node:http takes over for good.
    */
-  async post(path: string, body: string): Promise<Data> {
+  async post(path: string, body: string, headers: string[] = []): Promise<Data> {
     try {
-      return await this.#dispatch(path, body);
+      return await this.#dispatch(path, body, headers);
     } catch (cause) {
       if (cause instanceof HeadwayError) throw cause;
-      this.#Client = this.#client = undefined;
+      this.#Client = this.#latest = undefined;
       throw new HeadwayError('unavailable', `cannot use undici: ${String(cause)}`, { cause });
     }
   }
 
-  #dispatch(path: string, body: string): Promise<Data> {
+  #dispatch(path: string, body: string, more: string[]): Promise<Data> {
     const { address, authorities, codec, headers } = this.#transport;
-    const client = (this.#client ??= new this.#Client!(
-      `${address.isTls ? 'https' : 'http'}://${address.host}`,
-      {
+    const client = (this.#latest =
+      this.#idle.pop() ??
+      new this.#Client!(`${address.isTls ? 'https' : 'http'}://${address.host}`, {
         ...('socketPath' in address.target ? address.target : { autoSelectFamily: true }),
         connect: { ca: authorities },
         headersTimeout: SILENCE_MS,
         bodyTimeout: SILENCE_MS,
-      },
-    ));
+        keepAliveTimeout: SURPLUS_IDLE_MS,
+        keepAliveMaxTimeout: SURPLUS_IDLE_MS,
+      }));
     return new Promise((resolve, reject) => {
       const pieces: Buffer[] = [];
       let head: { status: number; fields: Buffer[]; statusText: string };
+      let inDoubt = false;
       const fail = (error: unknown) => {
         this.#streak = 0;
         reject(error);
@@ -102,17 +142,19 @@ export class FastConnection implements Poll {
         {
           method: 'POST',
           path: address.prefix + path,
-          headers: [...headers, 'Content-Type', 'application/json'],
+          headers: [...headers, ...more, 'Content-Type', 'application/json'],
           body,
         },
         {
-          onConnect() {},
+          // undici calls this just before it writes the request.
+          onConnect: () => (inDoubt = true),
           onHeaders(status: number, fields: Buffer[], _resume: unknown, statusText: string) {
             head = { status, fields, statusText };
             return true;
           },
           onData: (piece: Buffer) => pieces.push(piece) > 0,
           onComplete: () => {
+            this.#idle.push(client);
             const text = Buffer.concat(pieces).toString();
             try {
               if (head.status < 300) return resolve(codec.decode(text, head.status));
@@ -141,7 +183,7 @@ export class FastConnection implements Poll {
               new HeadwayError(
                 'unavailable',
                 `lost the connection to headwayd at ${address.text}: ${cause.message}`,
-                { cause },
+                { cause, inDoubt },
               ),
             ),
         },
@@ -158,7 +200,11 @@ export class FastConnection implements Poll {
 
   close(): void {
     clearTimeout(this.#timer);
-    this.#client?.destroy(null, () => {});
-    this.#client = undefined;
+    this.#latest?.destroy(null, () => {});
+    this.closeIdle();
+  }
+
+  closeIdle(): void {
+    for (const client of this.#idle.splice(0)) client.destroy(null, () => {});
   }
 }

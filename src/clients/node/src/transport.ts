@@ -45,7 +45,7 @@ const IDLE_CONNECTIONS_MAX = 1024;
  * The idle connections beyond POOL_SIZE are closed after this time, because they count toward the
  * quota of the token, which other processes may share, and toward the open files of both sides.
  */
-const SURPLUS_IDLE_MS = 5000;
+export const SURPLUS_IDLE_MS = 5000;
 
 /** Errors from connecting that do not go away by waiting. TLS errors are permanent too. */
 const LASTING_ERRORS = ['EACCES', 'EPERM', 'EPROTO', 'EINVAL', 'ENOTDIR', 'ENOTSOCK'];
