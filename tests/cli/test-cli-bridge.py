@@ -131,6 +131,20 @@ class Messages(Case):
             self.assertLess(time.monotonic(), deadline)
         self.assertIn("S.busy.Thing", self.run_headway("get", "b")[0])
 
+    def test_a_stop_counts_the_signals_that_were_being_published(self):
+        service = self.serve({"/one": THING})
+        bridge = self.start("bridge", "b", NAME)
+        self.wait_value("S.one.Thing")
+        hold = "sh", "-c", "echo held >&2; exec sleep 600"
+        handler = self.start("handle", "b", "--phase=pre", "--timeout=1m", "--", *hold)
+        handler.wait_error("registered on bus")
+        service.emit("/one", "org.example.Thing", "Rang")
+        handler.wait_error("held")
+        self.assertEqual(
+            self.stop(bridge),
+            ["events not published: 1; the first was S.one.Thing.Rang (the bridge is exiting)"],
+        )
+
     def test_topic_collision_names_both_objects(self):
         self.serve({"/a/one": THING, "/b/one": THING})
         bridge = self.start("bridge", "b", NAME, "/a/one", "/b/one")

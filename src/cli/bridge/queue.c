@@ -397,8 +397,10 @@ void
 hw_bridge_queue_free (HwBridgeQueue *self)
 {
   while (!g_queue_is_empty (&self->sources))
+    g_queue_push_tail (&self->batch, dequeue (self));
+  while (!g_queue_is_empty (&self->batch))
     {
-      g_autoptr (Item) item = dequeue (self);
+      g_autoptr (Item) item = g_queue_pop_head (&self->batch);
 
       if (!item->is_value)
         note_loss (self, item->topic, _ ("the bridge is exiting"));
@@ -408,7 +410,6 @@ hw_bridge_queue_free (HwBridgeQueue *self)
   if (self->n_lost > 0)
     report_losses (self);
   g_cancellable_cancel (self->cancellable);
-  g_queue_clear_full (&self->batch, item_unref);
   g_object_unref (self->cancellable);
   g_hash_table_unref (self->values);
   g_object_unref (self->client);

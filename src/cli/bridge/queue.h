@@ -22,8 +22,8 @@ HwBridgeQueue *hw_bridge_queue_new (HeadwayClient *client,
                                     const char *bus,
                                     HwBridgeFailed failed,
                                     gpointer user_data);
-/* Stops publishing. When @self is freed, the events that are still in the queues of the sources are
- * reported as lost, but not those of the batch that was being published. */
+/* Stops publishing. When @self is freed, all events that headwayd has not confirmed are reported as
+ * lost. */
 void hw_bridge_queue_stop (HwBridgeQueue *self);
 void hw_bridge_queue_free (HwBridgeQueue *self);
 
