@@ -280,5 +280,7 @@ main (int argc, char **argv)
   g_log_set_handler ("Headway-Advice", G_LOG_LEVEL_MESSAGE, drop_message, NULL);
   /* A reader that leaves is an error of the write, not the death of the program. */
   signal (SIGPIPE, SIG_IGN);
+  /* If the parent has left this signal ignored, the kernel discards the exit status of children. */
+  signal (SIGCHLD, SIG_DFL);
   return run (&cli, &arguments);
 }
