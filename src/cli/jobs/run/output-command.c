@@ -70,7 +70,7 @@ print (HwRunQueue *queue, HwRunJob *job, const Options *options, GError **error)
     hw_run_follow (queue, job, NULL, &cause);
   else if (hw_run_job_reload (job, &cause) && hw_run_output_copy (job, &(HwRunCursor){ 0 }, &cause))
     hw_run_output_check (job, has_ended, &cause);
-  if (job->row.mark.n_starts == 0 || job->row.mark.cause == HW_RUN_UNMET)
+  if (!hw_run_mark_has_started (&job->row.mark))
     hw_cli_say (_ ("job %s has not started"), HW_CLI_NUMBER (job->row.id));
   if (g_error_matches (cause, G_FILE_ERROR, G_FILE_ERROR_PIPE))
     return TRUE;

@@ -89,6 +89,13 @@ hw_run_mark_count_failures (const HwRunMark *self)
   return self->n_failures % HW_RUN_HAS_OUTPUT;
 }
 
+/* Whether the command is running or has run. While it runs, `cause` is that of the previous end. */
+static inline gboolean
+hw_run_mark_has_started (const HwRunMark *self)
+{
+  return self->n_starts > 0 && (self->state == HW_RUN_STARTED || self->cause != HW_RUN_UNMET);
+}
+
 static inline gboolean
 hw_run_mark_has_output (const HwRunMark *self)
 {

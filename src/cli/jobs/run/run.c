@@ -154,7 +154,7 @@ read_earlier (HwCli *cli, const char *name, guint64 id, HwRunCommand *command, G
                              earlier.place,
                              earlier.has_input };
   /* A command that has never run must still wait for the jobs of its --after. */
-  if (job->row.mark.n_starts == 0 || job->row.mark.cause == HW_RUN_UNMET)
+  if (!hw_run_mark_has_started (&job->row.mark))
     {
       command->after = g_steal_pointer (&earlier.after);
       command->n_after = earlier.n_after;
