@@ -11,6 +11,7 @@
 #include <glib-unix.h>
 #include <limits.h>
 #include <poll.h>
+#include <string.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -80,8 +81,12 @@ write_some (HwCliOutput *self)
       struct pollfd ready = { .fd = self->fd, .events = POLLOUT };
       const char *next = self->buffer->str + self->offset;
       gsize size = MIN (step, self->buffer->len - self->offset);
+      const char *newline = memrchr (next, '\n', size);
       ssize_t written;
 
+      /* End each write with a whole line, because the command may exit before the next one. */
+      if (newline != NULL)
+        size = (gsize) (newline + 1 - next);
       if (self->kind != S_IFREG && poll (&ready, 1, 0) == 0)
         return EAGAIN;
       if (self->kind == S_IFSOCK)
