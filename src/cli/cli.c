@@ -511,13 +511,33 @@ hw_cli_check_choice (
   return hw_cli_refuse (error, _ ("--%s=%s: expected %s or %s"), option, word, first, second);
 }
 
+/* Joins @words with spaces. A word, or a line of one, may be the `FIRST-LAST COUNT` that `pub
+ * --lines` prints. COUNT is no id, and is left out. A number above the size of the range stays. */
+static char *
+join_ids (char **words)
+{
+  g_autofree char *text = g_strjoinv ("\n", words);
+  g_auto (GStrv) lines = g_strsplit (text, "\n", -1);
+
+  for (char **line = lines; *line != NULL; line++)
+    {
+      char *end;
+      guint64 first = g_ascii_strtoull (*line, &end, 10);
+      guint64 last = *end == '-' ? g_ascii_strtoull (end + 1, &end, 10) : 0;
+
+      if (*end == ' ' && last >= first &&
+          g_ascii_string_to_unsigned (end + 1, 10, 0, last - first + 1, NULL, NULL))
+        *end = '\0';
+    }
+  return g_strjoinv (" ", lines);
+}
+
 gboolean
 hw_cli_parse_ids (char **words, GArray *ids, GError **error)
 {
   g_autoptr (GHashTable) seen = g_hash_table_new_full (g_int64_hash, g_int64_equal, g_free, NULL);
-  g_autofree char *line = g_strjoinv (" ", words);
-  /* What `pub --lines` prints may come as one argument. */
-  g_auto (GStrv) split = *line != '\0' ? g_strsplit_set (line, " \n", -1) : g_strdupv (words);
+  g_autofree char *line = join_ids (words);
+  g_auto (GStrv) split = *line != '\0' ? g_strsplit (line, " ", -1) : g_strdupv (words);
 
   for (char **at = split; *at != NULL; at++)
     {
@@ -609,6 +629,21 @@ hw_cli_neutralise (const char *text, gssize length)
 
   hw_cli_append_neutralised (line, text, length);
   return g_string_free (line, FALSE);
+}
+
+void
+hw_cli_escape_c1_controls (GString *text)
+{
+  g_autoptr (GString) raw = g_string_new_len (text->str, (gssize) text->len);
+  const guchar *bytes = (const guchar *) raw->str;
+
+  g_string_truncate (text, 0);
+  /* In UTF-8, these characters are the byte 0xc2 followed by their code. */
+  for (gsize i = 0; i < raw->len; i++)
+    if (bytes[i] == 0xc2 && bytes[i + 1] >= 0x80 && bytes[i + 1] <= 0x9f)
+      g_string_append_printf (text, "\\u%04x", bytes[++i]);
+    else
+      g_string_append_c (text, raw->str[i]);
 }
 
 const char *
@@ -714,7 +749,11 @@ hw_cli_print_count (guint64 count, gboolean json, const char *predicate)
 int
 hw_cli_print (const char *bytes, gsize length)
 {
-  if (fwrite (bytes, 1, length, stdout) == length && fflush (stdout) == 0)
+  g_autoptr (GString) text = g_string_new_len (bytes, (gssize) length);
+
+  if (isatty (STDOUT_FILENO))
+    hw_cli_escape_c1_controls (text);
+  if (fwrite (text->str, 1, text->len, stdout) == text->len && fflush (stdout) == 0)
     return HW_CLI_EXIT_OK;
   if (errno == EPIPE)
     return HW_CLI_EXIT_OK;

@@ -158,6 +158,9 @@ char **hw_cli_split_lists (char **lists);
  * becomes `\u001b`, and a byte that is no UTF-8 becomes `\xff`. @length: -1 up to the NUL. */
 void hw_cli_append_neutralised (GString *line, const char *text, gssize length);
 char *hw_cli_neutralise (const char *text, gssize length);
+/* Escapes U+0080 to U+009F, which JSON allows in a string and some terminals obey. JSON keeps its
+ * value. */
+void hw_cli_escape_c1_controls (GString *text);
 
 /* @number in decimal, for a message, because xgettext cannot read the macros of GLib's formats. The
  * text lives as long as the block around it. */

@@ -892,6 +892,12 @@ dup_summary (Lines *self)
                                          (self->has_ttl ? 1 : 0)));
 }
 
+static guint64
+get_first_unsent_line (Lines *self)
+{
+  return self->input.line + 1 - self->joiner.n_lines;
+}
+
 /* Prints `first-last count`, unless results take its place. Returns the exit status. */
 static int
 report (Lines *self)
@@ -911,7 +917,7 @@ report (Lines *self)
     status = hw_cli_fail (self->error);
   else if (has_half_line (self) || self->joiner.n_lines > 0)
     hw_cli_say (_ ("line %s is incomplete and was not published"),
-                HW_CLI_NUMBER (self->input.line + 1 - self->joiner.n_lines));
+                HW_CLI_NUMBER (get_first_unsent_line (self)));
   if (self->options->json_lines && self->joiner.n_lines == 1 && status == HW_CLI_EXIT_USAGE &&
       g_utf8_validate_len (self->json->str, self->json->len, NULL))
     hw_cli_say (
@@ -926,6 +932,20 @@ report (Lines *self)
                              "%u later lines had already been sent and were published", n_behind),
                 n_behind);
   return status == HW_CLI_EXIT_OK && self->n_skipped > 0 ? HW_CLI_EXIT_FAILED : status;
+}
+
+/* Whether standard input is a regular file of which a part was not sent. A signal is the usual way
+ * to end a pipe, but for a file, status 0 would claim that all of it was published. */
+static gboolean
+is_file_unfinished (Lines *self)
+{
+  struct stat input;
+  char next;
+
+  if (fstat (STDIN_FILENO, &input) != 0 || !S_ISREG (input.st_mode))
+    return FALSE;
+  return has_half_line (self) || self->joiner.n_lines > 0 ||
+         pread (STDIN_FILENO, &next, 1, lseek (STDIN_FILENO, 0, SEEK_CUR)) != 0;
 }
 
 /* @ids: (nullable). @publisher: (out) (transfer full): its transient values last as long as it. */
@@ -955,6 +975,11 @@ read_lines (HwCli *cli, const PubOptions *options, GArray *ids, HeadwayPublisher
     g_main_context_iteration (NULL, TRUE);
   g_source_remove (source);
   headway_publisher_flush (self.publisher, NULL, NULL);
+  if (is_interrupted && self.error == NULL && is_file_unfinished (&self))
+    self.error =
+      g_error_new (HW_CLI_ERROR, HW_CLI_ERROR_FAILED,
+                   _ ("interrupted; line %s and the rest of the file were not published"),
+                   HW_CLI_NUMBER (get_first_unsent_line (&self)));
   status = report (&self);
   g_signal_handlers_disconnect_by_data (self.publisher, &self);
   *publisher = self.publisher;

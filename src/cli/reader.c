@@ -396,6 +396,8 @@ on_next (GObject *source, GAsyncResult *result, gpointer user_data)
       g_object_unref (event);
       event = is_enough (self) ? NULL : headway_subscription_try_next (self->subscription);
     }
+  if (self->format.is_terminal)
+    hw_cli_escape_c1_controls (hw_cli_output_get_buffer (self->output));
   note_printed (self);
   hw_cli_output_flush (self->output, on_written, self);
 }
@@ -439,13 +441,26 @@ on_signal (gpointer user_data)
   return G_SOURCE_CONTINUE;
 }
 
+/* SIGTERM is how a service is stopped, so only SIGINT makes an unreached --count a failure. */
+static gboolean
+on_interrupt (gpointer user_data)
+{
+  Reader *self = user_data;
+
+  if (self->options->count == 0 || self->status >= 0)
+    return on_signal (self);
+  hw_cli_say (_ ("interrupted before --count was reached"));
+  quit (self, HW_CLI_EXIT_FAILED);
+  return G_SOURCE_CONTINUE;
+}
+
 /* Only for a read that follows live events. A read that ends by itself does not catch signals,
  * because its status 0 would claim that the output is complete. */
 static void
 watch_for_exit (Reader *self)
 {
   hw_cli_output_watch_reader (self->output, on_written, self);
-  g_unix_signal_add (SIGINT, on_signal, self);
+  g_unix_signal_add (SIGINT, on_interrupt, self);
   g_unix_signal_add (SIGTERM, on_signal, self);
   if (self->options->timeout_ms > 0)
     g_timeout_add_once ((guint) self->options->timeout_ms, on_timeout, self);

@@ -798,7 +798,8 @@ hw_cli_wait (HwCli *cli, char **argv)
     _ ("Wait until these jobs are finished, or until a bus has no unfinished job."),
     _ ("The exit status is 0 if all of them are done, 1 if any is not, and 4 after --timeout. "
        "Without ID, jobs that had already failed or been cancelled do not count; see --strict.\n"
-       "An ID can also be a range, such as 409-410."),
+       "An ID can also be a range, such as 409-410. Quote the output of pub --lines, as in "
+       "\"409-410 2\", or its count is taken for an ID."),
     1,
     G_MAXUINT,
     check_options,

@@ -1,0 +1,183 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""What a script can rely on when it interrupts the command, or passes its output on."""
+
+import fcntl
+import json
+import os
+import select
+import signal
+import subprocess
+
+from cli_case import PATIENCE
+from program import Program
+from run_case import HOLD, RunCase
+from unittest_tap import main
+
+PIECE_BYTES = 64 * 1024  # what `pub` reads at once
+
+
+class PipelineCase(RunCase):
+    def spawn(self, *arguments, **streams):
+        """Starts the command without reading its output."""
+        process = self.enterContext(
+            subprocess.Popen(self.command(*arguments), env=self.env, **streams)
+        )
+        self.addCleanup(process.kill)
+        return process
+
+
+class InterruptedImport(PipelineCase):
+    def setUp(self):
+        super().setUp()
+        self.headway("create", "q", "--queue")
+        self.headway("group", "create", "q", "g", "other")
+
+    def interrupt(self, option, text, number=signal.SIGINT):
+        """Returns the status, the number of published lines and the last message.
+
+        The signal arrives after the first read, because the warning that no group takes the topic
+        waits for room in a full pipe."""
+        (self.home / "input").write_text(text)
+        ours, theirs = os.pipe()
+        os.write(theirs, b"\n" * fcntl.fcntl(theirs, fcntl.F_GETPIPE_SZ))
+        with open("input", "rb") as file, open(ours, encoding="utf-8") as errors:
+            streams = {"stdin": file, "stdout": subprocess.PIPE, "stderr": theirs}
+            process = self.spawn("pub", "q", "t", option, **streams)
+            os.close(theirs)
+            self.wait(lambda: os.lseek(file.fileno(), 0, os.SEEK_CUR) > 0)
+            process.send_signal(number)
+            message = errors.read().splitlines()[-1]
+        return process.wait(PATIENCE), int(process.stdout.read().split()[1]), message
+
+    def check_fails(self, outcome, n_published):
+        message = f"line {n_published + 1} and the rest of the file were not published"
+        self.assertEqual(outcome, (1, n_published, f"headway: interrupted; {message}"))
+
+    def test_lines_that_were_not_read(self):
+        line = '{"data":1}'.ljust(PIECE_BYTES // 4 - 1) + "\n"
+        for option in "--lines", "--json-lines", "--ndjson":
+            for number in signal.SIGINT, signal.SIGTERM:
+                self.check_fails(self.interrupt(option, line * 5, number), 4)
+
+    def test_a_last_line_without_a_newline(self):
+        self.check_fails(self.interrupt("--lines", "a\nb"), 1)
+        self.check_fails(self.interrupt("--null", "a\0b"), 1)
+
+    def test_a_value_of_several_lines(self):
+        self.check_fails(self.interrupt("--json-lines", "1\n[\n2,\n"), 1)
+
+    def test_a_file_that_was_published_whole_is_a_success(self):
+        self.assertEqual(self.interrupt("--lines", "a\nb\n")[:2], (0, 2))
+
+
+class StoppedReader(PipelineCase):
+    def test_only_sigint_before_the_count_is_a_failure(self):
+        self.headway("pub", "b", "t", "1")
+        for options, number, status in (
+            (["--count=2"], signal.SIGINT, 1),
+            (["--count=2"], signal.SIGTERM, 0),
+            ([], signal.SIGINT, 0),
+        ):
+            reader = self.start("sub", "b", "--after=0", *options)
+            reader.wait_lines(1)
+            reader.process.send_signal(number)
+            self.assertEqual(reader.wait_exit(), status)
+            self.assertEqual("before --count was reached" in "".join(reader.err), status == 1)
+
+    def stop_at_a_full_pipe(self, number, *arguments):
+        """Returns the status and the output."""
+        ours, theirs = os.pipe()
+        fcntl.fcntl(theirs, fcntl.F_SETPIPE_SZ, 1)
+        with open(ours, "rb") as pipe:
+            process = self.spawn(*arguments, "--data", stdout=theirs, stderr=subprocess.DEVNULL)
+            self.wait(lambda: not select.select([], [theirs], [], 0)[1])
+            os.close(theirs)
+            process.send_signal(number)
+            return process.wait(PATIENCE), pipe.read()
+
+    def test_a_slow_pipe_gets_whole_lines(self):
+        line = b"x" * 700 + b"\n"
+        self.headway("pub", "b", "t", "--lines", stdin=line * 100)
+        for arguments, number, expected in (
+            (["sub", "b", "--after=0"], signal.SIGTERM, 0),
+            (["sub", "b", "--after=0", "--count=100"], signal.SIGINT, 1),
+            (["log", "b", "--follow"], signal.SIGINT, 0),
+            (["log", "b"], signal.SIGTERM, -signal.SIGTERM),
+        ):
+            status, output = self.stop_at_a_full_pipe(number, *arguments)
+            self.assertEqual((status, set(output.splitlines(keepends=True))), (expected, {line}))
+
+
+class Ranges(PipelineCase):
+    def test_the_count_after_a_range_is_no_id(self):
+        self.headway("group", "create", "q", "g")
+        self.headway("pub", "q", "t", "--lines", stdin=b"x\n" * 9)
+        for words, ids in (
+            (["6-7 2"], [6, 7]),
+            (["6-8 2"], [6, 7, 8]),
+            (["6-6 1", "8-9 2"], [6, 8, 9]),
+            (["6-6 1\n8-9 2"], [6, 8, 9]),
+            (["6-7 3"], [3, 6, 7]),
+            (["6-7", "2"], [2, 6, 7]),
+            (["6-7\n2"], [2, 6, 7]),
+            (["6-7 2 9"], [2, 6, 7, 9]),
+            (["6 1"], [1, 6]),
+        ):
+            self.assertEqual(sorted(job["id"] for job in self.jobs("q", *words)), ids, words)
+        printed = self.headway("pub", "q", "t", "--lines", stdin=b"x\n" * 2).decode().strip()
+        self.assertEqual(self.headway("cancel", "q", printed), b"2\n")
+        self.assertEqual([job["id"] for job in self.jobs("q", "--state=cancelled")], [10, 11])
+
+
+class IgnoredSigchld(PipelineCase):
+    def start_ignoring(self, *arguments):
+        program = Program(["env", "--ignore-signal=CHLD", *self.command(*arguments)], self.env)
+        self.programs.append(program)
+        return program
+
+    def test_work_fails_the_job(self):
+        self.headway("create", "q", "--queue")
+        self.headway("pub", "q", "t", "1")
+        options = "--attempts=1", "--until-empty"
+        worker = self.start_ignoring("work", "q", "g", *options, "--", "sh", "-c", "exit 3")
+        self.assertEqual(worker.wait_exit(), 0)
+        self.assertIn("status 3", self.job("1", "q")["reason"])
+
+    def test_handle_denies_the_event(self):
+        self.headway("create", "b")
+        handler = self.start_ignoring("handle", "b", "--phase=pre", "--timeout=15s", "--", "false")
+        handler.wait_error("registered on bus")
+        self.headway("pub", "b", "t", "1", status=1)
+        self.assertIn("Denied", self.errors)
+
+
+class JsonAtATerminal(PipelineCase):
+    def test_control_characters_are_escaped_only_there(self):
+        data = json.dumps("\\\x80\x9b\x9f\xa0\u0100", ensure_ascii=False)
+        self.headway("group", "create", "b", "g")
+        self.headway("pub", "b", "t", "--retain", data)
+        self.headway("pub", "b", "t", "--in=1h", data)
+        for command in "log b", "sub b -n 1 --count=1", "get b", "jobs b", "scheduled b":
+            terminal = self.terminal(f"headway {command} --json")
+            terminal.read_until('"\\\\\\u0080\\u009b\\u009f\xa0\u0100"')
+            self.assertIn(data.encode(), self.headway(*command.split(), "--json"))
+
+
+class RetriedJob(PipelineCase):
+    def test_it_has_started_once_it_runs(self):
+        first = self.queue("test", "-e", "mended")
+        second = self.queue(f"--after={first}", *HOLD, "a")
+        self.headway("wait", second, status=1)
+        self.headway("output", second)
+        self.assertIn("has not started", self.errors)
+        (self.home / "mended").touch()
+        self.headway("retry", first)
+        self.headway("wait", first)
+        self.headway("retry", second)
+        self.await_starts(1)
+        self.headway("output", second)
+        self.assertEqual(self.errors, "")
+
+
+if __name__ == "__main__":
+    main()
