@@ -263,7 +263,7 @@
         - ``priority`` (u): handlers with a lower number are called first; default 100
         - ``phase`` (s): with ``post`` (the default), the handler is called after the event has been offered to subscribers. With ``pre``, it is called before the event gets an id and can change or deny it; this requires the ``manage`` permission
         - ``on-error`` (s): the verdict after an error or timeout: ``continue`` (the default) or ``deny``
-        - ``timeout-ms`` (u): the timeout of one call, 1 to 60000 milliseconds; default 5000
+        - ``timeout-ms`` (u): the timeout for one event, 1 to 60000 milliseconds; default 5000. In the ``pre`` phase it includes the wait behind events of the same principal from other connections, and for a free call. In a burst, an event can therefore time out before a healthy handler has seen it, and is then published unchecked unless ``on-error`` is ``deny``
         - ``name`` (s): orders handlers of equal priority; 1 to 128 characters from ``A-Z a-z 0-9 . _ : @ / -``; default: @object_path
         - ``parallel`` (u): the maximum number of concurrent calls, 1 to 32 (the default). The limit is 32 for all handlers of a connection, with the exception below, and 96 for all connections
         - ``await`` (b): register even if the bus does not exist yet, so that the handler also gets the event that creates it; default false

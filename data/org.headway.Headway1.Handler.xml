@@ -29,7 +29,7 @@
         @details: An empty dictionary; no keys are defined.
         @since: 0.1
 
-        Handles one event. The next event of the same principal follows when this call has returned or ``timeout-ms`` has passed. In the ``pre`` phase, all later events from the same connection and principal on the bus wait, regardless of their topic.
+        Handles one event. The next event of the same principal follows when this call has returned or ``timeout-ms`` has passed. In the ``pre`` phase, all later events from the same connection and principal on the bus wait, regardless of their topic. The timeout of a ``pre`` handler includes the time for which the event was queued for it, so less than ``timeout-ms`` may be left for this call. An event that times out, even before it is handed over, is published unchecked unless ``on-error`` is ``deny``.
 
         The verdict ``continue`` passes the event to the next handler, ``final`` ends the chain, and ``deny`` refuses the event. If several ``pre`` handlers of equal priority change the payload, the last one in order wins. An error is treated as the ``on-error`` option specifies, except that ``NotSupported`` (from org.headway.Headway1.Error or org.freedesktop.DBus.Error) skips the handler. Events published with ``seed`` are not passed to handlers.
 
