@@ -64,7 +64,9 @@
         @receipts: At most 4096 receipts from Take().
         @since: 0.2
 
-        Marks jobs as done. An acknowledgment that arrives after the lease has expired still counts, and also makes a failed job done.
+        Marks jobs as done. An acknowledgment that arrives after the lease has expired still counts, and also makes a failed job done. Unless the group is ordered, it also ends the lease of a later attempt, so the next job can start while that attempt still runs, beyond ``MaxRunning`` and ``MaxRunningPerQueue``.
+
+        The reply does not wait for the disk. If headwayd crashes before the acknowledgment is stored, the job runs again, or fails if it has no attempt left.
 
         Errors: ``InvalidOption``, ``InvalidData`` (a malformed receipt).
     -->
