@@ -35,7 +35,8 @@ void hw_appends_clear (HwAppends *self);
 
 /* Marks the parts of @transaction that are appends, and adds the deferred records that are due.
  * Without @may_defer, it marks none and adds all; such a call may follow an earlier one for the
- * same transaction. Returns: the serial number after the commit, where @serial is the present one.
+ * same transaction, whose marks then stay. Returns: the serial number after the commit, where
+ * @serial is the present one.
  */
 guint64 hw_appends_prepare (HwAppends *self,
                             HwTransaction *transaction,

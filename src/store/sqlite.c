@@ -725,8 +725,10 @@ hw_sqlite_find_next_row (HwSqlite *self, const HwHead *head, gboolean *is_found,
 {
   sqlite3_stmt *statement = bind_log (self, OLDEST, head->number, head->last_id + 1);
 
+  /* The row is recognized by its ids or by its offset, because either may be what is damaged. */
   if (sqlite3_step (statement) == SQLITE_ROW)
-    *is_found |= get_number (statement, 0) - get_number (statement, 3) == head->last_id;
+    *is_found |= get_number (statement, 0) - get_number (statement, 3) == head->last_id ||
+                 get_number (statement, 1) == head->total;
   return finish (self, statement, error);
 }
 

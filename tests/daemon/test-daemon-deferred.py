@@ -262,6 +262,11 @@ class Damage(DeferredCase):
         self.damage_row(3)
         self.assert_new_epoch()
 
+    def test_an_interrupted_commit_hides_no_damaged_count(self):
+        self.crash_in_a_commit()
+        self.sql("UPDATE commits SET count = count + 1 WHERE bus = 1 AND last = 3")
+        self.assert_new_epoch()
+
     def test_an_interrupted_commit_hides_no_broken_page(self):
         self.crash_in_a_commit()
         self.sql("PRAGMA wal_checkpoint (TRUNCATE)")
