@@ -76,6 +76,7 @@ struct _HwHttpConnection
   gboolean is_last;        /* no further request is read */
   gboolean is_unread;      /* the last answer came before the end of the body */
   gboolean is_late;        /* the deadline is over */
+  gboolean was_spared;     /* the deadline of this request has been extended */
 };
 
 /* --- The socket ----------------------------------------------------------------------------- */
@@ -382,6 +383,7 @@ end_request (HwHttpConnection *self)
     self->linger_bytes = (gsize) self->context->engine->limits.event_max_bytes + HW_LINE_SLACK;
   g_clear_pointer (&self->request, hw_http_request_unref);
   self->is_idle = TRUE;
+  self->was_spared = FALSE;
   self->deadline_us = g_get_monotonic_time () + IDLE_US;
 }
 
@@ -660,6 +662,21 @@ hw_http_connection_drop_unread (HwHttpConnection *self)
   hw_http_connection_wake (self);
 }
 
+/* If the socket is ready at the deadline, the delay is that of a busy headwayd and not of the peer.
+ * The time is extended only once for each request, so that a flood of empty lines cannot keep it.
+ */
+static void
+spare_if_ready (HwHttpConnection *self, gint64 now_us)
+{
+  struct pollfd watched = { .fd = self->fd, .events = (short) self->polled.watched };
+
+  if (self->was_spared || self->linger_until_us > 0 || self->context->is_stopping ||
+      poll (&watched, 1, 0) <= 0)
+    return;
+  self->was_spared = TRUE;
+  self->deadline_us = now_us + HEADERS_US;
+}
+
 void
 hw_http_connection_check (HwHttpConnection *self, gint64 now_us)
 {
@@ -668,6 +685,8 @@ hw_http_connection_check (HwHttpConnection *self, gint64 now_us)
   if (self->request != NULL && (!self->request->is_body_complete ||
                                 (watches_hang_up (self) && !self->request->klass->is_final)))
     hw_http_request_check_validity (self->request);
+  if (self->deadline_us > 0 && now_us >= self->deadline_us)
+    spare_if_ready (self, now_us);
   self->is_late = self->deadline_us > 0 && now_us >= self->deadline_us;
   if (self->is_late && self->request != NULL && hw_http_request_is_open (self->request))
     {

@@ -21,6 +21,7 @@
 typedef struct
 {
   HwOperationId id;
+  gboolean has_wait; /* a list of jobs has the parameter `wait` */
   HwReplyTo reply_to;
 } Call;
 
@@ -88,18 +89,25 @@ on_reply (const HwReply *reply, const GError *error, gpointer user_data)
     }
 }
 
-/* Cancels a long poll when its client hangs up, because a job that was handed to that client would
- * be stuck until its lease expires. The poll gets an empty answer, since the client may have closed
- * only its sending side. Any other operation goes on, but on a cluster bus it may be dropped if it
- * cannot be sent to the leader. */
+/* The client may have closed only its sending side, so every request still gets a true answer. A
+ * take is cancelled, because a job that was handed to a client that has gone would be stuck until
+ * its lease expires. A list that waits is cancelled too, so that abandoned ones do not pile up. Any
+ * other operation goes on, but on a cluster bus it may be dropped if it cannot be sent to the
+ * leader. */
 static void
 on_hang_up (HwHttpRequest *request)
 {
   Call *call = request->data;
 
-  if (!is_long_poll (call))
+  if (call->id != HW_OPERATION_TAKE && !call->has_wait)
     hw_reply_to_leave (&call->reply_to);
-  else if (hw_reply_to_cancel (&call->reply_to, hw_clock_now ()))
+  else if (!hw_reply_to_cancel (&call->reply_to, hw_clock_now ()))
+    return;
+  else if (call->has_wait)
+    hw_http_request_answer_text (request, 400, "invalid_request",
+                                 "the client has closed its side of the connection during the "
+                                 "wait; keep the connection open, or omit the parameter wait");
+  else
     on_reply (&(HwReply){ 0 }, NULL, request);
 }
 
@@ -134,6 +142,7 @@ serve (HwHttpRequest *request)
       hw_http_request_answer_error (request, error);
       return;
     }
+  call->has_wait = decoded.wait != NULL;
   /* A long poll is cancelled when its request is freed, so it holds no reference. Any other
    * operation keeps the request alive until the reply. */
   call->reply_to =

@@ -200,6 +200,29 @@ class WaitTest(GroupCase):
         )
         self.assert_counts(waiting=1, inFlight=1)
 
+    def ask_and_half_close(self, path):
+        peer = self.enterContext(socket.create_connection(("127.0.0.1", self.headwayd.port), 20))
+        # With TCP_CORK, the request and the end of the input arrive together.
+        peer.setsockopt(socket.IPPROTO_TCP, socket.TCP_CORK, 1)
+        peer.sendall(
+            f"GET {path} HTTP/1.0\r\nAuthorization: Bearer {self.headwayd.token}\r\n\r\n".encode()
+        )
+        peer.shutdown(socket.SHUT_WR)
+        answer = http.client.HTTPResponse(peer)
+        answer.begin()
+        return answer.status, json.load(answer)
+
+    def test_a_client_that_half_closes_is_never_told_that_there_are_no_jobs(self):
+        self.ask("PUT", "/bus/b", status=201)
+        self.ask("PUT", GROUP, status=201)
+        for _ in range(3):
+            self.ask("POST", "/bus/b/events", [{"topic": "a", "data": 1}] * 4000)
+        self.publish(1, topic="b.x")
+        for path in "/bus/b/jobs?topic=b.*", "/bus/b/jobs?topic=b.x":
+            self.assertEqual(self.ask_and_half_close(path), (200, self.ask("GET", path)))
+        status, answer = self.ask_and_half_close("/bus/b/jobs?id=1&wait=60s")
+        self.assertEqual((status, answer["code"]), (400, "invalid_request"))
+
     def test_a_wait_ends_with_the_group_the_bus_or_headwayd(self):
         self.ask("PUT", "/bus/b", status=201)
         self.assertIs(self.ask("POST", f"{GROUP}/take", {"untilEmpty": True})["empty"], True)

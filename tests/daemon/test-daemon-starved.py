@@ -1,0 +1,41 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""The time limits of HTTP are for slow clients, and not for a headwayd that gets no processor."""
+import contextlib
+import signal
+import time
+
+from daemon_harness import Case, main
+
+HEADERS_SECONDS = 10
+
+
+class Starved(Case):
+    def connect(self, daemon):
+        connection = self.enterContext(contextlib.closing(daemon.http()))
+        connection.connect()
+        return connection.sock
+
+    def test_what_has_arrived_in_time_is_served(self):
+        daemon = self.run_daemon()
+        post = b"POST /bus/b/topics/t HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\n\r\n"
+        headers, bodies = ([self.connect(daemon) for _ in range(200)] for _ in range(2))
+        silent = self.connect(daemon)
+        for peer in bodies:
+            peer.sendall(post)
+        last = self.connect(daemon)
+        last.sendall(post + b"1")
+        self.assertIn(b" 200 ", last.recv(999))
+        daemon.kill(signal.SIGSTOP)
+        for peer in headers:
+            peer.sendall(post + b"1")
+        for peer in bodies:
+            peer.sendall(b"1")
+        time.sleep(HEADERS_SECONDS + 1)
+        daemon.kill(signal.SIGCONT)
+        self.assertEqual({peer.recv(999)[:12] for peer in headers + bodies}, {b"HTTP/1.1 200"})
+        self.assertEqual(silent.recv(999), b"")
+
+
+if __name__ == "__main__":
+    main()
