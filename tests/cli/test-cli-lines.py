@@ -140,6 +140,15 @@ class Lines:
         self.assertEqual(out, "4-4 1\n")
         self.assertIn("line 2: InvalidData: an event needs a topic or a type", err)
 
+    def test_nothing_behind_a_reused_key_is_published(self):
+        for storage, first in ("durable", 5), ("durable", 99), ("memory", 5):
+            bus = f"{storage}{first}"
+            self.run_headway("create", bus, f"--storage={storage}")
+            lines = "".join(f'{{"key":"k{first if n == 100 else n}","data":{n}}}\n' for n in range(1, 501))
+            out, err = self.run_headway("pub", bus, "t", "--ndjson", stdin=lines, status=1)
+            self.assertIn("line 100: KeyReused", err)
+            self.assertEqual((out, self.run_headway("log", bus, "-n1", "--data")[0]), ("1-99 99\n", "99\n"), bus)
+
     def test_line_that_is_not_even_read(self):
         lines = b"a\n" + b"q" * (16 * 1024 * 1024 + 1) + b"\nb\n"
         out, err = self.run_headway("pub", "demo", "t", "--lines", stdin=lines, status=1)
