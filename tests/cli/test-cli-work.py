@@ -329,7 +329,8 @@ class Work(Case):
             ],
             [["t"], ["b", "message"], "topic", True, 8, 120000],
         )
-        self.assertIn("GroupExists", self.drain("other", status=1)[1])
+        refusal = self.drain("other", status=1)[1]
+        self.assertRegex(refusal, "GroupExists.*further group.*finished jobs again")
         self.publish(1)
         self.assertEqual(self.drain()[0], "1\n")
 

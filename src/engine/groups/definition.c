@@ -95,8 +95,10 @@ hw_group_compare (const HwGroup *self,
       if ((field->flags & HW_FIELD_IMMUTABLE) != 0)
         return HW_REFUSE (
           error, HW_ERROR_GROUP_EXISTS,
-          "group \"%s\" already exists with %s \"%s\", not \"%s\"; use another name, or "
-          "delete the group first",
+          "group \"%s\" already exists with %s \"%s\", not \"%s\"; keep that option, and add "
+          "a further group for any new topic; a group that replaces this one runs all finished "
+          "jobs "
+          "again unless it starts from now",
           self->name, field->key, old_text = print_option (old), new_text = print_option (new));
       *changed |= bit;
     }
