@@ -105,7 +105,8 @@ is_in_use (const HwBusEntry *entry)
   guint n_groups;
 
   hw_bus_get_groups (bus, &n_groups);
-  return bus->n_subscribers > 0 || n_groups > 0 || hw_timed_has_events (entry->bus) ||
+  /* Unlike `n_subscribers`, `subscriptions` includes the long polls. */
+  return bus->subscriptions->len > 0 || n_groups > 0 || hw_timed_has_events (entry->bus) ||
          bus->change != NULL || bus->pending.length > 0 || bus->n_unstored > 0 ||
          hw_activity_has_handlers (entry) || gets_reports (entry) ||
          count_publishers (&entry->engine->activity, bus->log->name) > 0 ||
@@ -262,8 +263,8 @@ hw_activity_rest (HwBusEntry *entry, HwInstant now)
 {
   HwBus *bus = entry->bus;
 
-  if (bus->is_closing || bus->subscriptions->len > 0 || bus->groups != NULL ||
-      hw_log_is_in_cluster (bus->log) || is_in_use (entry))
+  if (bus->is_closing || bus->groups != NULL || hw_log_is_in_cluster (bus->log) ||
+      is_in_use (entry))
     return;
   note_settings (entry->engine);
   hw_activity_remove (entry);

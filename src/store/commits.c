@@ -359,6 +359,9 @@ hw_commits_begin (HwStateStore *self)
    * and a backup only those of the commits after its request. */
   transaction->may_defer = !self->is_stopping && self->cleanup.backup_step != HW_BACKUP_QUEUED;
   hw_durable_fill (&self->durable, transaction, self->engine->budget);
+  /* Only a successful commit tells how full the database is. So the first one must not fail at the
+   * limit, or a database that is already above it would never be trimmed. */
+  transaction->may_exceed |= self->durable.used_bytes == 0;
   if (move != NULL)
     hw_move_fill (move, &self->durable, transaction, hw_marks_get (&self->marks, move->log->name));
   hw_records_complete (transaction->records, self->changes);

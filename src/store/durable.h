@@ -28,7 +28,7 @@ typedef struct
   HwTurns turns;
   GQueue writing;       /* HwTurnsEntry (owned): in the transaction that is under way */
   gboolean lacks_index; /* see HwTransaction */
-  guint64 used_bytes;   /* of the database */
+  guint64 used_bytes;   /* of the database; 0 until a commit has succeeded */
   double inflation;     /* how much more that is than the logs are estimated to take */
 } HwDurable;
 

@@ -5,11 +5,11 @@
 
 #include <string.h>
 
-/* Beyond so many closed buses the lowest mark becomes the floor. */
+/* Beyond so many closed buses the oldest name is forgotten, and the floor covers its mark. */
 #define CLOSED_MAX 4096
 
 #define HIDES_LOSS  "floor-hides-loss"
-#define BY_MARK_KEY "%020" G_GUINT64_FORMAT "%s"
+#define BY_RANK_KEY "%020" G_GUINT64_FORMAT "%s"
 
 /* These follow the options of an expired bus. A blank one has used no id. */
 #define UNRESERVED_WORD " unreserved=1"
@@ -18,26 +18,33 @@
 /* @record: `MARK[ EPOCH][;OPTIONS]`. Older versions read only the mark, and delete the options with
  * it when they use the name. */
 static void
-add_closed (HwMarks *self, const char *name, const char *record)
+add_closed (HwMarks *self, const char *name, const char *record, guint64 rank)
 {
-  guint64 mark = g_ascii_strtoull (record, NULL, 10);
   gsize length = strcspn (record, ";");
 
   hw_records_put (self->closed, g_strndup (record, length), "%s", name);
   if (record[length] != '\0')
     hw_records_put (self->expired, g_strdup (record + length + 1), "%s", name);
-  hw_records_put (self->by_mark, g_strdup (name), BY_MARK_KEY, mark, name);
+  hw_records_put_number (self->ranks, "", name, rank);
+  hw_records_put (self->by_rank, g_strdup (name), BY_RANK_KEY, rank, name);
 }
 
 void
 hw_marks_init (HwMarks *self, HwRecords *records, HwRecords *changes)
 {
-  *self = (HwMarks){ changes,           hw_records_new (),
-                     hw_records_new (), hw_records_get_number (records, "floor"),
-                     hw_records_new (), hw_records_get_number (records, HIDES_LOSS) != 0 };
-  self->expired = hw_records_new ();
+  *self = (HwMarks){
+    .changes = changes,
+    .open = hw_records_new (),
+    .closed = hw_records_new (),
+    .floor = hw_records_get_number (records, "floor"),
+    .ranks = hw_records_new (),
+    .by_rank = hw_records_new (),
+    .last_rank = HW_ID_MAX,
+    .hides_loss = hw_records_get_number (records, HIDES_LOSS) != 0,
+    .expired = hw_records_new (),
+  };
   for (HwRecordIter at = { records, "closed/" }; hw_record_iter_next (&at);)
-    add_closed (self, at.name, at.text);
+    add_closed (self, at.name, at.text, g_ascii_strtoull (at.text, NULL, 10));
   hw_records_put_number (changes, "", "floor", self->floor);
 }
 
@@ -47,7 +54,8 @@ hw_marks_clear (HwMarks *self)
   g_clear_pointer (&self->open, g_tree_unref);
   g_clear_pointer (&self->closed, g_tree_unref);
   g_clear_pointer (&self->expired, g_tree_unref);
-  g_clear_pointer (&self->by_mark, g_tree_unref);
+  g_clear_pointer (&self->ranks, g_tree_unref);
+  g_clear_pointer (&self->by_rank, g_tree_unref);
 }
 
 guint64
@@ -102,8 +110,9 @@ remove_closed (HwMarks *self, const char *name)
 
   if (g_tree_lookup (self->closed, name) == NULL)
     return;
-  key = g_strdup_printf (BY_MARK_KEY, hw_records_get_number (self->closed, name), name);
-  g_tree_remove (self->by_mark, key);
+  key = g_strdup_printf (BY_RANK_KEY, hw_records_get_number (self->ranks, name), name);
+  g_tree_remove (self->ranks, name);
+  g_tree_remove (self->by_rank, key);
   hw_records_put (self->changes, NULL, "closed/%s", name);
   g_tree_remove (self->expired, name);
   g_tree_remove (self->closed, name);
@@ -131,20 +140,24 @@ raise_floor (HwMarks *self, guint64 mark)
 }
 
 static void
-fold_lowest_into_floor (HwMarks *self)
-{
-  g_autofree char *name = g_strdup (g_tree_node_value (g_tree_node_first (self->by_mark)));
-
-  raise_floor (self, hw_records_get_number (self->closed, name));
-  remove_closed (self, name);
-}
-
-static void
 set_hides_loss (HwMarks *self, gboolean hides_loss)
 {
   if (self->hides_loss != hides_loss)
     hw_records_put_number (self->changes, "", HIDES_LOSS, hides_loss ? 1 : 0);
   self->hides_loss = hides_loss;
+}
+
+static void
+forget_oldest (HwMarks *self)
+{
+  g_autofree char *name = g_strdup (g_tree_node_value (g_tree_node_first (self->by_rank)));
+
+  /* The names that hw_marks_raise() has kept have the floor as their rank, also after a restart.
+   * They do not count toward the CLOSED_MAX closes that end `hides_loss`. */
+  if (hw_records_get_number (self->ranks, name) > self->floor)
+    set_hides_loss (self, FALSE);
+  raise_floor (self, hw_records_get_number (self->closed, name));
+  remove_closed (self, name);
 }
 
 /* Returns: (transfer full): see add_closed(). */
@@ -181,12 +194,9 @@ hw_marks_close (HwMarks *self, const HwLog *log)
     return;
   remove_closed (self, log->name);
   if (g_tree_nnodes (self->closed) >= CLOSED_MAX)
-    {
-      fold_lowest_into_floor (self);
-      set_hides_loss (self, FALSE);
-    }
+    forget_oldest (self);
   record = make_closed_record (log, is_blank);
-  add_closed (self, log->name, record);
+  add_closed (self, log->name, record, ++self->last_rank);
   hw_records_put (self->changes, record, "closed/%s", log->name);
 }
 
@@ -194,10 +204,19 @@ void
 hw_marks_raise (HwMarks *self)
 {
   gint64 now_us = g_get_real_time ();
+  g_autoptr (HwRecords) expired = hw_records_new ();
 
+  hw_records_complete (expired, self->expired);
   raise_floor (self, (guint64) CLAMP (now_us, 0, (gint64) HW_ID_MAX));
   while (g_tree_nnodes (self->closed) > 0)
-    fold_lowest_into_floor (self);
+    forget_oldest (self);
+  for (HwRecordIter at = { expired, "" }; hw_record_iter_next (&at);)
+    {
+      char *record = g_strdup_printf ("%" G_GUINT64_FORMAT ";%s", self->floor, at.text);
+
+      add_closed (self, at.name, record, self->floor);
+      hw_records_put (self->changes, record, "closed/%s", at.name);
+    }
   set_hides_loss (self, TRUE);
 }
 

@@ -17,7 +17,11 @@ typedef struct
   HwRecords *open;    /* owned: name → mark */
   HwRecords *closed;  /* owned: name → mark, and the epoch that ended there if it is known */
   guint64 floor;      /* the mark of all other names */
-  HwRecords *by_mark; /* owned: the names of `closed`, under keys that sort by mark */
+  /* Names are forgotten in the order of their ranks. The rank of a name from an earlier run is its
+   * mark. The names that this run closes follow in the order of their closing, above HW_ID_MAX. */
+  HwRecords *ranks;   /* owned: name in `closed` → rank */
+  HwRecords *by_rank; /* owned: the names of `closed`, under keys that sort by rank */
+  guint64 last_rank;
   /* Damage has raised the floor, so any name may be that of a lost bus. This is forgotten as the
    * name of a closed bus is, when later ones have displaced it. */
   gboolean hides_loss;
@@ -41,7 +45,8 @@ void hw_marks_restore (HwMarks *self, const HwLog *log);
 void hw_marks_put (HwMarks *self, const HwLog *log, guint64 number, guint64 mark);
 /* Keeps only the last id, the epoch and any `expired_options` of a bus. */
 void hw_marks_close (HwMarks *self, const HwLog *log);
-/* Some marks are lost. Raises the floor to the time in microseconds, which no id has reached. */
+/* Some marks are lost. Raises the floor to the time in microseconds, which no id has reached. Of
+ * the closed names, it keeps only those with options, and raises their marks to the floor. */
 void hw_marks_raise (HwMarks *self);
 
 /* Makes records of the file in which earlier versions kept their marks. FALSE: it is damaged. */

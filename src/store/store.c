@@ -101,6 +101,9 @@ store_save_snapshot (HwStore *store, HwLog *log)
   HwStateStore *self = HW_STATE_STORE (store);
   HwLogRecords records = { self->changes, hw_durable_get_number (&self->durable, log) };
 
+  /* During the start, a snapshot is set only because it has been loaded from the database. */
+  if (self->engine == NULL)
+    return;
   if (log->options.storage == HW_STORAGE_CLUSTER && is_open (self, log))
     hw_records_put_snapshot (self->changes, log, HW_STORAGE_CLUSTER);
   if (records.number > 0)

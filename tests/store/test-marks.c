@@ -360,6 +360,80 @@ test_lowest_marks_become_the_floor (void)
   hw_marks_clear (&marks);
 }
 
+/* Closes "bus@first" to "bus@last". */
+static void
+close_names (HwMarks *marks, guint first, guint last, guint64 last_id)
+{
+  for (guint i = first; i <= last; i++)
+    {
+      g_autofree char *name = g_strdup_printf ("bus%u", i);
+
+      hw_marks_close (marks, &(HwLog){ .name = name, .last_id = last_id });
+    }
+}
+
+/* Loads @marks from the records that it has saved, as a start does. */
+static void
+reload (HwMarks *marks)
+{
+  g_autoptr (HwRecords) stored = hw_records_new ();
+
+  for (HwRecordIter at = { marks->changes, "" }; hw_record_iter_next (&at);)
+    if (at.text != NULL)
+      hw_records_put (stored, g_strdup (at.text), "%s", at.name);
+  hw_marks_clear (marks);
+  hw_marks_init (marks, stored, marks->changes);
+}
+
+static void
+test_names_are_forgotten_in_order_of_closing (void)
+{
+  g_autoptr (HwRecords) changes = hw_records_new ();
+  HwMarks marks;
+
+  hw_marks_init (&marks, changes, changes);
+  close_names (&marks, 1, 1, 90);
+  close_names (&marks, 2, 2, 80);
+  reload (&marks);
+  close_names (&marks, 3, 4, 70);
+  close_names (&marks, 5, 4096, 10);
+  close_names (&marks, 3, 3, 71);
+  /* The loaded names go first, by id, and "bus3" counts from its second close. */
+  for (guint i = 0; i < 4; i++)
+    {
+      const char *name = (const char *[]){ "bus2", "bus1", "bus4", "bus5" }[i];
+
+      g_assert_true (hw_marks_remembers (&marks, name));
+      close_names (&marks, 5000 + i, 5000 + i, 5);
+      g_assert_false (hw_marks_remembers (&marks, name));
+      g_assert_cmpuint (hw_marks_get (&marks, name), ==, i == 0 ? 80 : 90);
+    }
+  g_assert_cmpuint (hw_marks_get (&marks, "bus3"), ==, 71);
+  hw_marks_clear (&marks);
+}
+
+/* @is_reloaded: points to whether headwayd restarts halfway. */
+static void
+test_loss_is_reported_for_4096_closes (gconstpointer is_reloaded)
+{
+  g_autoptr (HwRecords) changes = hw_records_new ();
+  HwMarks marks;
+
+  for (guint i = 0; i < 100; i++)
+    hw_records_put (changes, g_strdup ("7;storage=durable"), "closed/expired%u", i);
+  hw_marks_init (&marks, changes, changes);
+  hw_marks_raise (&marks);
+  g_assert_cmpint (g_tree_nnodes (marks.expired), ==, 100);
+  close_names (&marks, 1, 2000, marks.floor + 1);
+  if (*(const gboolean *) is_reloaded)
+    reload (&marks);
+  close_names (&marks, 2001, 4096, marks.floor + 1);
+  g_assert_true (hw_marks_remembers (&marks, "new"));
+  close_names (&marks, 4097, 4097, marks.floor + 1);
+  g_assert_false (hw_marks_remembers (&marks, "new"));
+  hw_marks_clear (&marks);
+}
+
 static void
 on_copied (const GError *error, gpointer user_data)
 {
@@ -474,6 +548,12 @@ main (int argc, char **argv)
                    test_quiet_publisher_waits_for_two_commits);
   g_test_add_func ("/state-store/forget/lowest-marks-become-the-floor",
                    test_lowest_marks_become_the_floor);
+  g_test_add_func ("/state-store/forget/names-in-order-of-closing",
+                   test_names_are_forgotten_in_order_of_closing);
+  g_test_add_data_func ("/state-store/forget/loss-is-reported-for-4096-closes",
+                        &(gboolean){ FALSE }, test_loss_is_reported_for_4096_closes);
+  g_test_add_data_func ("/state-store/forget/loss-is-reported-across-a-restart",
+                        &(gboolean){ TRUE }, test_loss_is_reported_for_4096_closes);
   g_test_add_func ("/state-store/lock/second-instance-is-refused", test_second_instance_is_refused);
   g_test_add_func ("/state-store/lock/second-instance-waits-for-the-first",
                    test_second_instance_waits_for_the_first);

@@ -387,6 +387,19 @@ test_option_sets_the_expiry (Fixture *f)
   g_assert_nonnull (find (f, "lasting"));
 }
 
+/* Fetch() of D-Bus and GET …/log both wait with such a subscription. */
+static void
+test_long_poll_is_a_use (Fixture *f)
+{
+  const HwSubscribeOptions options = { .mode = HW_MODE_STREAM, .is_fetch = TRUE };
+  HwSubscription *poll = hw_bus_subscribe (publish (f, "a", 1), &options, get_now (f), NULL);
+
+  pass_days (f, 8);
+  g_assert_nonnull (find (f, "a"));
+  g_object_unref (poll);
+  assert_expires_in (f, "a", 7);
+}
+
 static void
 on_changed (const GError *error, gpointer user_data)
 {
@@ -490,6 +503,114 @@ test_expired_options_last_as_long_as_the_name (Fixture *f)
   g_assert_cmpuint (publish (f, "forgotten", 0)->log->options.storage, ==, HW_STORAGE_MEMORY);
 }
 
+static HwLog *
+create_implicitly (Fixture *f, const char *name)
+{
+  ensure (f, name);
+  await_store (f);
+  return publish (f, name, 0)->log;
+}
+
+static void
+test_expired_bus_outlasts_earlier_names (Fixture *f)
+{
+  f->options.storage = HW_STORAGE_DURABLE;
+  f->options.expire_seconds = DAY_SECONDS;
+  publish (f, "a", 1);
+  close_many (f, 50);
+  pass_days (f, 2);
+  g_assert_null (find (f, "a"));
+  hw_bus_close (publish (f, "later", 1));
+  run (f);
+  g_assert_cmpuint (create_implicitly (f, "a")->options.storage, ==, HW_STORAGE_DURABLE);
+}
+
+static void
+test_expired_options_survive_a_failed_commit (Fixture *f)
+{
+  guint64 start_us = (guint64) g_get_real_time ();
+  const HwLog *log;
+
+  f->options.storage = HW_STORAGE_DURABLE;
+  f->options.expire_seconds = DAY_SECONDS;
+  converse (f, "ab");
+  pass_days (f, 2);
+  await_store (f);
+  g_assert_cmpuint (hw_engine_count_buses (f->life.table), ==, 0);
+  /* This is what a failed commit does to the folder. */
+  g_assert_true (hw_folder_give_up_marks (f->life.store->folder));
+  test_life_crash (&f->life);
+  test_life_expect_warning ("*may lack the most recent event ids*");
+  start (f);
+  log = create_implicitly (f, "a");
+  g_assert_cmpuint (log->options.storage, ==, HW_STORAGE_DURABLE);
+  g_assert_cmpuint (log->last_id, >=, start_us);
+  restart (f);
+  log = create_implicitly (f, "b");
+  g_assert_cmpuint (log->options.expire_seconds, ==, DAY_SECONDS);
+  g_assert_cmpuint (log->last_id, >=, start_us);
+}
+
+/* --- Starts ---------------------------------------------------------------------------------- */
+
+/* Like start(), but returns before the first commit has ended. */
+static void
+begin_start (Fixture *f, guint64 store_max_bytes)
+{
+  f->life.store = hw_state_store_open (test_life_folder (), 0, NULL);
+  f->life.table = hw_engine_new (HW_STORE (f->life.store));
+  f->life.table->limits.store_max_bytes = store_max_bytes;
+  g_assert_true (hw_state_store_start (f->life.store, f->life.table, test_life_folder (), NULL));
+}
+
+static void
+test_start_above_the_limit_drops_oldest_events (Fixture *f)
+{
+  g_autofree char *lock = test_life_path ("lock");
+
+  f->options.storage = HW_STORAGE_DURABLE;
+  /* The new epochs of these buses need new pages in the file. */
+  create_numbered (f, 100);
+  publish (f, "large", 600);
+  publish (f, "small", 1);
+  test_life_end (&f->life);
+  g_assert_cmpint (g_unlink (lock), ==, 0);
+  test_life_expect_warning ("*may lack the most recent event ids*");
+  test_life_expect_warning ("the database is nearly full*");
+  begin_start (f, 4 * MIB);
+  await_store (f);
+  g_assert_no_error (f->life.store->trouble);
+  g_test_assert_expected_messages ();
+  g_assert_cmpuint (f->life.store->durable.used_bytes, <=, 4 * MIB);
+  g_assert_cmpuint (find (f, "large")->log->stored_bytes, >, 2 * MIB);
+  g_assert_cmpuint (find (f, "small")->log->first_id, ==, 1);
+  test_life_publish (&f->life, find (f, "small"), 1);
+  hw_bus_close (find (f, "large"));
+  run (f);
+  await_store (f);
+  g_assert_false (test_life_is_on_disk ("large"));
+}
+
+static void
+test_start_writes_no_snapshot (Fixture *f)
+{
+  const char *text = "{\"is\":\"saved\"}";
+  guint64 limit = f->life.table->limits.store_max_bytes;
+
+  f->options.storage = HW_STORAGE_DURABLE;
+  g_assert_true (hw_log_set_snapshot (publish (f, "a", 1)->log, text, strlen (text), MIB, NULL));
+  for (guint i = 0; i < 2; i++)
+    {
+      test_life_end (&f->life);
+      begin_start (f, limit);
+      g_assert_cmpuint (find (f, "a")->log->snapshot_json.length, ==, strlen (text));
+      g_assert_cmpint (g_tree_nnodes (f->life.store->writing), >, 0);
+      for (HwRecordIter at = { f->life.store->writing, "" }; hw_record_iter_next (&at);)
+        g_assert_cmpstr (at.text, !=, text);
+      await_store (f);
+    }
+}
+
 /* --- Idle buses ------------------------------------------------------------------------------ */
 
 static void
@@ -591,11 +712,18 @@ main (int argc, char **argv)
        test_missing_damaged_or_old_record_is_a_use);
   add ("/sessions/use-writes-nothing", test_use_writes_nothing);
   add ("/sessions/option-sets-the-expiry", test_option_sets_the_expiry);
+  add ("/sessions/long-poll-is-a-use", test_long_poll_is_a_use);
   add ("/sessions/changes-reach-a-resting-bus", test_changes_reach_a_resting_bus);
   add ("/sessions/new-bus-claims-no-loss", test_new_bus_claims_no_loss);
   add ("/sessions/lost-bus-is-not-taken-for-new", test_lost_bus_is_not_taken_for_new);
   add ("/sessions/expired-options-last-as-long-as-the-name",
        test_expired_options_last_as_long_as_the_name);
+  add ("/sessions/expired-bus-outlasts-earlier-names", test_expired_bus_outlasts_earlier_names);
+  add ("/sessions/expired-options-survive-a-failed-commit",
+       test_expired_options_survive_a_failed_commit);
+  add ("/sessions/start-above-the-limit-drops-oldest-events",
+       test_start_above_the_limit_drops_oldest_events);
+  add ("/sessions/start-writes-no-snapshot", test_start_writes_no_snapshot);
   add ("/sessions/idle-buses-rest-and-expire-in-slices", test_idle_buses_rest_and_expire_in_slices);
   add ("/sessions/statistics-and-sweeps-come-in-slices", test_statistics_and_sweeps_come_in_slices);
   add ("/sessions/events-of-a-resting-bus-expire", test_events_of_a_resting_bus_expire);
