@@ -344,7 +344,7 @@ send_request (HwCall *self)
   self->cancellable = g_cancellable_new ();
   self->module =
     hw_web_send (self->pump, &request, self->cancellable, on_answer, self, &self->error);
-  set_timer (self, HW_CALL_TIMEOUT_MS, on_silence);
+  set_timer (self, self->timeout_ms > 0 ? self->timeout_ms : HW_CALL_TIMEOUT_MS, on_silence);
 }
 
 void

@@ -112,6 +112,7 @@ class Line:
         self.silent = set()  # ends that swallow all
         self.heartbeats = collections.Counter()  # by end
         self.answers_to_lose = 0
+        self.answer_delay = 0  # seconds
         self.pauses = 0  # answers with Retry-After
         self.passes_ends = True  # False: like a proxy that reads from its client only between requests
         self.takes = 0
@@ -136,6 +137,8 @@ class Line:
                 if data.startswith(b"HTTP/") and self.answers_to_lose > 0:
                     self.answers_to_lose -= 1
                     break
+                if data.startswith(b"HTTP/"):
+                    time.sleep(self.answer_delay)
                 self.pauses += data.count(b"Retry-After: ")
                 self.takes += data.count(b"/take ")
                 self.extensions += data.count(b"Heartbeat") + data.count(b"/extend")

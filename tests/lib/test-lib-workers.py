@@ -6,6 +6,7 @@ import signal
 
 from lib_case import Case, main
 from support import long
+from timing import stretched
 
 PRELUDE = """
             def worker(**options): return Headway.Worker(client=client, bus='b', group='g', **options)
@@ -291,6 +292,44 @@ class Workers(Case):
 
 class WorkersOverHttp(Workers):
     http = True
+
+
+class WorkersOverTcp(Case):
+    def hold_job(self, lease_ms):
+        """Returns a line, and a program that acknowledges its job after a line of input."""
+        self.run_headway("create", "b", "--queue")
+        self.run_headway("pub", "b", "t", "1")
+        line = self.open_line()
+        program = self.script(
+            f"""
+            client = Headway.Client(uri={line.uri!r}, retry_ms=60000)
+            one = Headway.Worker(client=client, bus='b', group='g', lease_ms={lease_ms})
+            with one.next() as job: print('taken'); input()
+            one.flush()
+            print(job.is_lease_lost(), client.describe_group('b', 'g')['done'])"""
+        )
+        program.wait_lines(1)
+        return line, program
+
+    @stretched
+    def test_a_lease_outlasts_connections_that_go_silent(self, factor):
+        line, program = self.hold_job(5000 * factor)
+        self.wait(lambda: line.extensions > 0)
+        line.silent.update(line.ends)
+        # The worker may have two connections, and sends a further extension only after an answer.
+        before = line.extensions
+        self.wait(lambda: line.extensions >= before + 4)
+        self.proceed(program)
+        self.assertEqual(self.output(program), ["taken", "False 1"])
+
+    @long
+    def test_slow_answers_to_extensions_do_not_hold_back_an_ack_for_good(self):
+        line, program = self.hold_job(4000)
+        line.answer_delay = 1.5
+        before = line.extensions
+        self.wait(lambda: line.extensions >= before + 2)
+        self.proceed(program)
+        self.assertEqual(self.output(program), ["taken", "False 1"])
 
 
 class WorkersOverDBus(Case):

@@ -34,6 +34,11 @@
 #define TCP_WAIT_MS 2000
 /* How long to wait for the answer to a take after it has been told to end. */
 #define TAKE_GRACE_US (2 * G_TIME_SPAN_SECOND)
+/* A TCP connection can die without notice, so an extension is given up early enough for this many
+ * attempts to fit into a lease. The last of them has the usual timeout, because on a slow network
+ * the extension would otherwise never succeed, and would hold back the outcomes behind it. */
+#define ATTEMPTS_PER_LEASE       4
+#define EXTENSION_TIMEOUT_MIN_MS 1000
 
 /* One call that acknowledges, nacks or extends the jobs of several receipts. */
 typedef struct
@@ -43,6 +48,7 @@ typedef struct
   GVariant *options;   /* owned, nullable */
   GHashTable *values;  /* owned, nullable: receipt (borrowed) to its result or progress */
   gsize n_bytes;       /* of `values` */
+  guint n_attempts;    /* of an extension over TCP */
   /* Headwayd is older than 0.3 and has refused the call, so it is repeated without `values`. */
   gboolean is_plain;
 } Update;
@@ -626,7 +632,7 @@ create_values (const Update *update)
 static void
 start_update (HwLeases *self)
 {
-  const Update *update = g_queue_peek_head (&self->updates);
+  Update *update = g_queue_peek_head (&self->updates);
   HwOperationId operation;
   GVariant *request;
   HwCall *call;
@@ -648,6 +654,10 @@ start_update (HwLeases *self)
                            create_values (update));
   call = hw_method_operation (operation, self->options.bus, self->options.group, request);
   call->needs_newer = operation != update->action;
+  if (update->action == HW_OPERATION_EXTEND && is_over_tcp (self) &&
+      ++update->n_attempts < ATTEMPTS_PER_LEASE)
+    call->timeout_ms = CLAMP (self->options.lease_ms / ATTEMPTS_PER_LEASE, EXTENSION_TIMEOUT_MIN_MS,
+                              HW_CALL_TIMEOUT_MS);
   self->update = start_call (self, call, on_updated);
 }
 
