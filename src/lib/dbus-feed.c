@@ -61,7 +61,7 @@ fail_call (Feed *self, GError *error)
 static void
 add_event (Feed *self, GVariant *tuple)
 {
-  gboolean is_routed = self->options->fair || g_strcmp0 (self->options->mode, "routed") == 0;
+  gboolean is_routed = hw_feed_options_are_routed (self->options);
 
   g_queue_push_tail (&self->feed.events, hw_received_from_variant (tuple, is_routed));
 }

@@ -37,6 +37,12 @@ hw_feed_options_follow (const HwFeedOptions *self)
   return self->follow && self->until_us == 0;
 }
 
+static inline gboolean
+hw_feed_options_are_routed (const HwFeedOptions *self)
+{
+  return self->fair || g_strcmp0 (self->mode, "routed") == 0;
+}
+
 typedef struct _HwFeed HwFeed;
 
 /**

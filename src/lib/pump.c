@@ -148,6 +148,7 @@ typedef struct
   GSource source;
   HwPump *pump;          /* owned */
   GMainContext *context; /* only compared */
+  GThread *thread;       /* only compared, nullable: see hw_pump_confine(); under `drivers_lock` */
   GArray *wanted;        /* GPollFD (owned): the last answer of the pump's context */
   GArray *polled;        /* GPollFD (owned): added to the source */
   gint64 deadline_us;
@@ -215,6 +216,8 @@ driver_prepare (GSource *source, int *timeout_ms)
       g_array_set_size (self->wanted, 0);
     }
   g_mutex_lock (&self->pump->drivers_lock);
+  if (self->thread != NULL && self->thread != g_thread_self ())
+    g_source_destroy (source);
   if (!g_source_is_destroyed (source))
     poll_wanted (self);
   g_mutex_unlock (&self->pump->drivers_lock);
@@ -309,7 +312,10 @@ hw_pump_attach (HwPump *self, int priority)
   forget_dead_drivers (self);
   for (GSList *at = self->drivers; at != NULL; at = at->next)
     if (((Driver *) at->data)->context == context)
-      return;
+      {
+        ((Driver *) at->data)->thread = NULL;
+        return;
+      }
   driver = (Driver *) g_source_new (&funcs, sizeof *driver);
   driver->pump = g_atomic_rc_box_acquire (self);
   driver->context = context;
@@ -320,6 +326,15 @@ hw_pump_attach (HwPump *self, int priority)
   g_source_set_can_recurse (&driver->source, TRUE);
   g_source_attach (&driver->source, context);
   self->drivers = g_slist_prepend (self->drivers, driver);
+}
+
+void
+hw_pump_confine (HwPump *self)
+{
+  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->drivers_lock);
+
+  for (GSList *at = self->drivers; at != NULL; at = at->next)
+    ((Driver *) at->data)->thread = g_thread_self ();
 }
 
 void

@@ -54,6 +54,10 @@ void hw_pump_unlock (HwPump *self);
 void hw_pump_attach (HwPump *self, int priority);
 gboolean hw_pump_is_attached (HwPump *self);
 void hw_pump_detach (HwPump *self);
+/* For an owner that has no call pending: detaches the pump from a context as soon as another thread
+ * runs that context, because the owner would then be used by two threads. hw_pump_attach() undoes
+ * this for its context. */
+void hw_pump_confine (HwPump *self);
 /* Causes one more iteration. */
 void hw_pump_wake (HwPump *self);
 /* Iterates once, without waiting. FALSE: no source was ready. */

@@ -1002,7 +1002,9 @@ take (HeadwaySubscription *self)
     {
       event->lost = self->lost;
       self->lost = 0;
-      self->is_late = FALSE;
+      /* Where principals take turns, old events can follow a new one until the replay ends. */
+      if (!hw_feed_options_are_routed (&self->options))
+        self->is_late = FALSE;
     }
   if (self->values != NULL)
     {
@@ -1297,6 +1299,8 @@ headway_subscription_next_finish (HeadwaySubscription *self, GAsyncResult *resul
 
   if (result == (GAsyncResult *) self->answered)
     g_clear_weak_pointer (&self->answered);
+  if (self->way == WAY_ASYNC && self->task == NULL && self->pump != NULL && !is_inherited (self))
+    hw_pump_confine (self->pump);
   if (!g_task_propagate_boolean (G_TASK (result), error))
     return NULL;
   return self->feed != NULL && self->feed->events.length > 0 ? take (self)

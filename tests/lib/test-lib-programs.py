@@ -492,6 +492,96 @@ class Programs(Case):
         self.run_headway("pub", "b", "t", "7")
         self.assertEqual(self.output(program), ["subscribed", "7"])
 
+    def read_beside_a_main_loop(self, first_round):
+        """Another thread runs GLib's main loop, starting before this round of the loops."""
+        self.run_headway("create", "b", "--queue")
+        program = self.script(
+            f"""
+            import threading
+            def start_main_loop():
+                is_running = threading.Event()
+                GLib.idle_add(is_running.set)
+                threading.Thread(target=GLib.MainLoop().run, daemon=True).start()
+                is_running.wait()
+            def publish():
+                for n in range(1, 101):
+                    client.publish('b', 't', n)
+                    if n == {first_round}: is_started.wait()
+            def note_thread(*_): threads.add(threading.current_thread().name)
+            threads, is_started = set(), threading.Event()
+            events = Headway.Subscription(client=client, bus='b', position='0')
+            worker = Headway.Worker(client=client, bus='b', group='g')
+            for source in events, worker: source.connect('notify', note_thread)
+            if {first_round} == 0: start_main_loop()
+            threading.Thread(target=publish).start()
+            for n, job, event in zip(range(1, 101), jobs := iter(worker), loop := iter(events)):
+                assert job.event.id == event.id == n
+                job.ack()
+                if n == {first_round}: start_main_loop(); is_started.set()
+            worker.flush(); client.close_bus('b')
+            print(n, list(jobs), [event.event_type for event in loop], *threads)"""
+        )
+        self.assertEqual(self.output(program), ["100 [] ['session_closed'] MainThread"])
+
+    def test_loops_work_while_another_thread_runs_the_main_loop(self):
+        self.read_beside_a_main_loop(0)
+
+    def test_loops_continue_when_another_thread_begins_to_run_the_main_loop(self):
+        self.read_beside_a_main_loop(3)
+
+    def test_a_subscription_that_starts_in_an_outage_gets_no_old_event(self):
+        self.run_headway("create", "b", "--storage=durable")
+        self.run_headway("pub", "b", "old", "--lines", "--principal=a", stdin="1\n" * 100)
+        self.stop_daemon()
+        program = self.script(
+            """
+            got = {}
+            def on_event(events, event):
+                got[events].append(event.topic)
+                if all('last' in topics for topics in got.values()): loop.quit()
+            for options in {}, {'fair': True}, {'mode': 'routed'}:
+                events = Headway.Subscription(client=client, bus='b', **options)
+                events.connect('event', on_event)
+                waiting = events.connect('waiting', lambda *_: loop.quit())
+                got[events] = []
+                events.start()
+                (loop := GLib.MainLoop()).run()
+                events.disconnect(waiting)
+            print('waiting'); input()
+            while any(events.state != Headway.State.LIVE for events in got): GLib.MainContext.default().iteration(True)
+            client.publish('b', 'last', 1, principal='a')
+            loop.run()
+            for events, topics in got.items(): print(*topics, events.position.split('@')[0])"""
+        )
+        program.wait_lines(1)
+        self.start_daemon()
+        new = int(self.run_headway("pub", "b", "new", "1", "--principal=b")[0])
+        self.proceed(program)
+        # Over HTTP, a subscription starts only when it has reached headwayd.
+        expected = f"{'' if self.http else 'new '}last {new + 1}"
+        self.assertEqual(self.output(program)[1:], [expected] * 3)
+
+    def test_a_reader_that_is_behind_after_the_drain_window_waits_for_a_new_bus(self):
+        self.configure("drain-window-ms=100\n")
+        self.run_headway("pub", "b", "t", "--lines", stdin=("x" * 4000 + "\n") * 600)
+        program = self.script(
+            """
+            events = Headway.Subscription(client=client, bus='b', position='0')
+            events.connect('lost', lambda _, count: print('lost', count))
+            for event in events:
+                if event.topic == 'new': print('new', event.lost); break
+                if event.id == 1: print('behind'); input()"""
+        )
+        program.wait_lines(1)
+        self.run_headway("close", "b")
+        # The name is free only once the drain window is over.
+        self.wait(lambda: not self.run_headway("create", "b", status=None, plain=True)[1])
+        self.run_headway("close", "b")
+        self.proceed(program)
+        program.wait_lines(2)
+        self.run_headway("pub", "b", "new", "1")
+        self.assertEqual(self.output(program), ["behind", "lost -1", "new -1"])
+
     def test_the_builtin_next_reads_one_event(self):
         self.run_headway("pub", "b", "t", "1")
         program = self.script(

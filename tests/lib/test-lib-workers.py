@@ -227,6 +227,103 @@ class Workers(Case):
         )
         self.assertEqual(self.output(program), ["[1, 4, 0]", "6 1"])
 
+    def test_the_end_of_an_earlier_loop_leaves_a_later_call_its_job(self):
+        """asyncio closes the generator of a loop some time after the loop was left."""
+        program = self.work(
+            """
+            jobs(3)
+            async def main():
+                one = worker()
+                earlier = aiter(one)
+                (await anext(earlier)).ack()
+                call = one.next_async()
+                await asyncio.wait([call.ready])
+                await earlier.aclose()
+                with await call as job: print(job.event.id, job.attempt)
+            asyncio.run(main())"""
+        )
+        self.assertEqual(self.output(program), ["2 1"])
+
+    def test_loops_that_follow_each_other_get_all_jobs_beside_a_busy_task(self):
+        program = self.work(
+            """
+            jobs(20)
+            async def keep_busy():
+                while True: time.sleep(0.005); await asyncio.sleep(0)
+            async def main():
+                one, task = worker(), asyncio.create_task(keep_busy())
+                for _ in range(20):
+                    async for job in one:
+                        with job: print(job.event.id, job.attempt); break
+            asyncio.run(main())"""
+        )
+        self.assertEqual(self.output(program), [f"{n} 1" for n in range(1, 21)])
+
+    def test_a_call_whose_job_another_loop_has_taken_fails(self):
+        program = self.work(
+            """
+            jobs(1)
+            async def main():
+                one = worker()
+                call = one.next_async()
+                await asyncio.wait([call.ready])
+                async for job in one:
+                    with job: break
+                try: print(await call)
+                except Headway.Error as error: print(Headway.Error(error.code).value_nick)
+            asyncio.run(main())"""
+        )
+        self.assertEqual(self.output(program), ["busy"])
+
+    def test_gjs_leaves_a_later_call_its_job_too(self):
+        program = self.gjs(
+            """
+            for (const n of [1, 2]) client.publish('b', 't', n);
+            const worker = new Headway.Worker({client, bus: 'b', group: 'g'});
+            let result;
+            for await (const job of worker) {
+                job.ack();
+                result = await new Promise(resolve => worker.next_async(null, (_, each) => resolve(each)));
+                break;
+            }
+            const job = worker.next_finish(result);
+            print(job.event.id, job.attempt);
+            job.ack();"""
+        )
+        self.assertEqual(self.output(program), ["2 1"])
+
+    def test_leaving_the_block_of_a_client_flushes_its_workers(self):
+        program = self.work(
+            """
+            import contextlib
+            jobs(3)
+            def by_keywords(client, bus, group): return Headway.Worker(client=client, bus=bus, group=group)
+            for create, error in (by_keywords, None), (Headway.Worker.new, None), (by_keywords, SystemExit):
+                with contextlib.suppress(SystemExit), Headway.Client(uri=client.uri) as own:
+                    one = create(own, 'b', 'g')
+                    one.next().ack()
+                    if error: raise error
+                print(*counts('done'))"""
+        )
+        self.assertEqual(self.output(program), ["1", "2", "3"])
+
+    def test_a_failure_of_that_flush_is_logged_once(self):
+        program = self.work(
+            """
+            jobs(1)
+            with Headway.Client(uri=client.uri, retry_ms=0) as client:
+                job = (one := worker()).next()
+                print('taken'); input()
+                job.ack()
+            print('left')"""
+        )
+        program.wait_lines(1)
+        self.stop_daemon()
+        self.proceed(program)
+        self.assertEqual((program.wait_exit(), program.out), (0, ["taken", "left"]))
+        (warning,) = [line for line in program.err if line and "Advice" not in line]
+        self.assertRegex(warning, 'group "g" .* may run again: headwayd did not answer in time')
+
     def test_a_worker_waits_for_its_bus_and_ends_with_it(self):
         program = self.script(
             """

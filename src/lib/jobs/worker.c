@@ -52,6 +52,7 @@ struct _HeadwayWorker
   HwLeases *leases; /* owned */
   GError *error;    /* owned, nullable: why the worker is closed */
   GTask *taker;     /* owned, nullable: of next_async() */
+  GTask *answered;  /* weak, nullable: that task, from when its job is ready until next_finish() */
   GQueue flushes;   /* GTask (owned): of flush_async() */
 };
 
@@ -479,6 +480,13 @@ is_cancelled (GTask *task)
   return g_cancellable_is_cancelled (g_task_get_cancellable (task));
 }
 
+/* Whether @task (nullable) of next_async() may still take a job. */
+static gboolean
+is_pending (GTask *task)
+{
+  return task != NULL && !is_cancelled (task);
+}
+
 static void
 serve_flushes (HeadwayWorker *self)
 {
@@ -507,6 +515,8 @@ serve_taker (HeadwayWorker *self)
     return;
   if (is_cancelled (self->taker))
     headway_worker_pause (self);
+  else if (has_job)
+    g_set_weak_pointer (&self->answered, self->taker);
   if (has_job || is_cancelled (self->taker) || self->state == HEADWAY_STATE_CLOSED)
     complete (g_steal_pointer (&self->taker), NULL);
 }
@@ -544,13 +554,19 @@ collect_group_options (HeadwayWorker *self)
 }
 
 static gboolean
+refuse_as_busy (GError **error)
+{
+  return hw_failure_refuse (error, HEADWAY_ERROR_BUSY,
+                            _ ("another call is already waiting for a job from this worker"));
+}
+
+static gboolean
 ask_for_job (HeadwayWorker *self, GError **error)
 {
   if (self->taker != NULL && is_cancelled (self->taker))
     serve_taker (self);
   if (self->taker != NULL)
-    return hw_failure_refuse (error, HEADWAY_ERROR_BUSY,
-                              _ ("another call is already waiting for a job from this worker"));
+    return refuse_as_busy (error);
   if (self->state == HEADWAY_STATE_IDLE)
     {
       g_autoptr (GVariant) group_options = collect_group_options (self);
@@ -572,12 +588,16 @@ pop_or_report (HeadwayWorker *self, GError **error)
 {
   HeadwayJob *job = pop (self);
 
-  /* The job that was ready has been released in the meantime, because the worker has ended. */
-  if (job == NULL)
-    update (self);
-  if (job == NULL && self->error != NULL)
+  if (job != NULL)
+    return job;
+  /* The job that was ready has been released because the worker has ended, or another call has
+   * taken it. */
+  update (self);
+  if (self->state != HEADWAY_STATE_CLOSED)
+    refuse_as_busy (error);
+  else if (self->error != NULL)
     g_propagate_error (error, g_error_copy (self->error));
-  return job;
+  return NULL;
 }
 
 /* Returns: (transfer full): a task that the main loop will serve. @has_deadline: TRUE for a flush,
@@ -691,6 +711,10 @@ headway_worker_next_finish (HeadwayWorker *self, GAsyncResult *result, GError **
 {
   g_return_val_if_fail (g_task_is_valid (result, self), NULL);
 
+  if (result == (GAsyncResult *) self->answered)
+    g_clear_weak_pointer (&self->answered);
+  if (is_running (self) && self->taker == NULL && self->flushes.length == 0)
+    hw_pump_confine (self->pump);
   if (g_task_propagate_boolean (G_TASK (result), error))
     return pop_or_report (self, error);
   headway_worker_pause (self);
@@ -746,7 +770,8 @@ headway_worker_next_within (HeadwayWorker *self, guint timeout_ms)
  *
  * Returns the rest of the current [property@Headway.Worker:batch] to the group. The worker takes
  * jobs again when it is asked for the next one. Python and GJS call this when a loop is left. It
- * has no effect while a call is waiting for a job.
+ * has no effect while a call of [method@Headway.Worker.next_async] is neither finished nor
+ * cancelled.
  *
  * Since: 0.2
  */
@@ -755,7 +780,7 @@ headway_worker_pause (HeadwayWorker *self)
 {
   g_return_if_fail (HEADWAY_IS_WORKER (self));
 
-  if (is_running (self) && (self->taker == NULL || is_cancelled (self->taker)))
+  if (is_running (self) && !is_pending (self->taker) && !is_pending (self->answered))
     hw_leases_set_wanted (self->leases, FALSE);
 }
 
@@ -888,6 +913,7 @@ headway_worker_finalize (GObject *object)
       hw_source_clear (&self->alarm);
     }
   g_clear_pointer (&self->pump, hw_pump_free);
+  g_clear_weak_pointer (&self->answered);
   g_clear_error (&self->error);
   g_strfreev (self->patterns);
   g_strfreev (self->types);

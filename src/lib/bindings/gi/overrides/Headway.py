@@ -540,6 +540,7 @@ _send_event_now = _raising(_module.Publisher.send_event)
 class _ThreadState(threading.local):
     def __init__(self) -> None:
         self.publishers: weakref.WeakSet[Any] = weakref.WeakSet()
+        self.workers: weakref.WeakSet[Any] = weakref.WeakSet()
 
 
 _this_thread = _ThreadState()
@@ -615,6 +616,11 @@ def _send_event(self: Any, event: Any, cancellable: Any = None) -> Any:
 
 
 # --- Jobs -----------------------------------------------------------------------------------------------------------
+
+def _init_worker(self: Any, *arguments: Any, **keywords: Any) -> None:
+    _init(self, *arguments, **keywords)
+    _this_thread.workers.add(self)
+
 
 def _to_variant(options: Any) -> Any:
     """Converts a dictionary such as `{'ids': [17]}` or `{'max_running': 2}`."""
@@ -720,7 +726,8 @@ def _sparing_jobs(source: Any) -> Iterator[None]:
 
 
 def _iterate(source: Any) -> Iterator[Any]:
-    """Runs the thread's main context while it waits, so timers and signals of the application keep working."""
+    """Runs the thread's main context while it waits, so timers and signals of the application keep working. If another
+    thread is running that context, it waits in one of its own."""
     def find_context() -> Any:
         is_shared = threading.current_thread() is threading.main_thread() or GLib.MainContext.get_thread_default()
         return GLib.MainContext.ref_thread_default() if is_shared else None
@@ -740,7 +747,13 @@ def _iterate(source: Any) -> Iterator[Any]:
 
     def wait() -> Any:
         check = _watch_losses(source)
-        item = _block(source.next_async, source.next_finish, None, find_context(), check)
+        shared = find_context()
+        with contextlib.ExitStack() as stack:
+            if shared is not None and shared.acquire():
+                stack.callback(shared.release)
+            else:
+                shared = None
+            item = _block(source.next_async, source.next_finish, None, shared, check)
         check()
         return item
 
@@ -794,9 +807,22 @@ async def _exit_publisher_async(self: Any, kind: Any, error: Any, traceback: Any
         await self.flush_async()
 
 
-def _exit_client(self: Any, kind: Any, error: Any, traceback: Any) -> None:
-    """Closing the client would discard what its publishers have not sent yet."""
+def _flush_or_log(worker: Any) -> None:
+    """Another thread may be waiting in `worker` for the client to close, so this must not make an asynchronous call."""
     try:
+        _flush_worker(worker)
+    except Error as error:
+        import logging  # slow to import
+        logging.getLogger('headway').warning('the outcomes of some jobs of group "%s" were not confirmed, so they may run again: %s',
+                                             worker.group, error.message)
+
+
+def _exit_client(self: Any, kind: Any, error: Any, traceback: Any) -> None:
+    """Closing the client would discard what its workers and publishers have not sent yet."""
+    try:
+        for worker in list(_this_thread.workers):
+            if worker.client is self:
+                _flush_or_log(worker)
         for publisher in list(_this_thread.publishers):
             if publisher.client is self:
                 _exit_publisher(publisher, kind, error, traceback)
@@ -870,6 +896,8 @@ _send_event_later = _module.Publisher.send_event
 _module.Publisher.send, _module.Publisher.send_async, _module.Publisher.send_event = _send, _send_async, _send_event
 _module.Publisher.__init__, _module.Publisher.__exit__ = _init_publisher, _exit_publisher
 _module.Publisher.__aenter__, _module.Publisher.__aexit__ = _enter_async, _exit_publisher_async
+_module.Worker.__init__ = _init_worker
+_module.Worker.new = staticmethod(lambda client, bus, group: _module.Worker(client=client, bus=bus, group=group))
 _module.Client.__exit__, _module.Job.__exit__ = _exit_client, _exit_job
 _module.Client.publish, _module.Client.publish_async = _publish, _publish_async
 _module.Client.schedule, _module.Client.schedule_async = map(_taking_data, (_module.Client.schedule, _module.Client.schedule_async))
