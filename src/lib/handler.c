@@ -146,6 +146,9 @@ install_properties (GObjectClass *object_class)
      * HeadwayHandler:timeout-ms:
      *
      * The time limit for answering one request, from 1 to 60000 milliseconds. The default is 5000.
+     *
+     * In the `PRE` phase, this includes the time for which an event waits for its turn. In a burst,
+     * an event can therefore pass unchecked unless [property@Headway.Handler:deny-on-error] is set.
      */
     { "timeout-ms", G_TYPE_UINT, offsetof (HeadwayHandler, timeout_ms), HW_CONSTRUCT, 5000 },
     /**
