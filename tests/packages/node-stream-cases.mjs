@@ -2,8 +2,9 @@
 // Subscriptions, of the client and of headway-client/browser. test-node.py runs these as it does
 // those of node-cases.mjs.
 import assert from 'node:assert/strict';
-import { getEventListeners } from 'node:events';
+import { getEventListeners, once } from 'node:events';
 import { readFileSync } from 'node:fs';
+import { connect } from 'node:net';
 import { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 
@@ -265,6 +266,123 @@ export async function aPageLearnsOfALossThatNoEventFollows(bus) {
   }
   assert.deepEqual(losses[0], { lost: 0, truncated: true });
   assert.deepEqual([losses.length, losses[1].lost !== 0, losses[1].truncated], [2, true, false]);
+}
+
+export async function aReturnToAClosingBusIsALoss(bus) {
+  await client.createBus(bus);
+  await client.publishMany(
+    bus,
+    range(200).map(() => ({ topic: 't', data: 'x'.repeat(10_000) })),
+  );
+  const after = (await client.position(bus)).replace('200', '1');
+  const url = `${(await startProxy()).address}/bus/${bus}/events`;
+  // The bus is closing until this subscriber has read its events, or for 5 s.
+  const slow = connect(client.address.replace('http+unix:', ''));
+  slow.write(`GET /bus/${bus}/events?after=0 HTTP/1.0\r\n\r\n`);
+  await once(slow, 'readable');
+  await client.request('DELETE', `/bus/${bus}`);
+  const refusal = await (await fetch(url)).text();
+  slow.destroy();
+  assert.match(refusal, /"reason":"bus"/);
+
+  // The proxy repeats that answer, so that the rest does not have to finish within the 5 s.
+  const proxy = await startProxy();
+  const [unknown, truncated] = [[{ lost: -1, truncated: false }], [{ lost: 0, truncated: true }]];
+  for (const [query, options, earlier, expected] of [
+    ['', { after }, [], unknown],
+    [`after=${after}`, {}, [], unknown],
+    [`lastEventId=${after}`, { after: 0 }, [], unknown],
+    ['', {}, [stream(event(1))], unknown],
+    ['after=0', {}, [], truncated],
+    ['', {}, [], []],
+    ['', { after }, [stream(event(2), notice('2@e', 'closed', { reason: 'bus' }))], []],
+  ]) {
+    const losses = [];
+    proxy.faults.splice(0, Infinity, ...earlier, answer(200, refusal, STREAM));
+    const events = subscribe(`${proxy.address}/bus/${bus}/events?${query}`, {
+      ...options,
+      onLoss: (loss) => losses.push(loss),
+    });
+    assert.equal((await Readable.from(events).toArray()).length, earlier.length);
+    assert.deepEqual(losses, expected, query);
+  }
+  proxy.faults.splice(0, Infinity, answer(200, refusal, STREAM));
+  assert.deepEqual(await proxy.client.subscribe(bus, { after }).next(), DONE);
+  assert.match(warnings.join(), /were lost \(the bus was closed\)/);
+}
+
+export async function aPageWithMaxQueuedLearnsOfLosses(bus) {
+  const { url } = await setUp(bus, 9);
+  const start = (await client.position(bus)).replace('9', '0');
+  for (const [query, lost, truncated] of [
+    ['after=2', 4, false],
+    [`after=${start}`, 6, false],
+    ['after=0', 0, true],
+    ['last=5', 0, true],
+    ['after=99', -1, false],
+    ['after=2@c0ffee12', -1, false],
+  ]) {
+    const losses = [];
+    const onLoss = (loss) => losses.push(loss);
+    const events = subscribe(`${url}?maxQueued=16&${query}`, { onLoss });
+    const first = await take(events);
+    assert.deepEqual([first.id, first.lost, first.truncated], [7, lost, truncated], query);
+    assert.deepEqual(losses, [{ lost, truncated }], query);
+    await events.return();
+  }
+}
+
+export async function aPageWithMaxQueuedLearnsOfAReplayThatWasCutShort(bus) {
+  await client.createBus(bus, { replayBudgetBytes: 4096 });
+  await client.publisher(bus).pipe('t', Array(9).fill('x'.repeat(1000)));
+  const stop = new AbortController();
+  const onLoss = (loss) => stop.abort(loss);
+  const url = `${(await startProxy()).address}/bus/${bus}/events?maxQueued=16&after=0`;
+  await Readable.from(subscribe(url, { onLoss, signal: stop.signal })).toArray();
+  assert.deepEqual(stop.signal.reason, { lost: -1, truncated: false });
+}
+
+export async function noParameterOfTheUrlRepeatsEvents(bus) {
+  await client.createBus(bus);
+  for (const n of range(4)) await client.publish(bus, `t${n}`, n, { retain: true });
+  const proxy = await startProxy();
+  const cutAfterAnEvent = (response, pass) =>
+    pass((reply) => {
+      let text = '';
+      reply.on('data', (piece) => {
+        const [start] = /^[^]*?"type":"message".*\n(.+\n)?\n/.exec((text += piece)) ?? [];
+        if (start && !response.headersSent) response.writeHead(200, reply.headers).end(start);
+      });
+    });
+  const starts = ['lastEventId=0', 'after=0', 'last=4', 'since=1h', 'values=1'];
+  const ways = ['', 'fair=1', 'mode=routed', 'mode=broadcast', 'maxQueued=16', 'idLast=1'];
+  const read = async (query) => {
+    const ids = [];
+    for await (const { id, seq } of subscribe(`${proxy.address}/bus/${bus}/events?${query}`))
+      if (ids.push(seq ?? id) === 3) break;
+    assert.deepEqual(ids, [1, 2, 3], query);
+  };
+  proxy.faults.push(...Array(1000).fill(cutAfterAnEvent));
+  await Promise.all(starts.flatMap((start) => ways.map((way) => read(`${start}&${way}`))));
+}
+
+export async function noNoticeMovesAPageBackFromThePositionInItsUrl(bus) {
+  const { proxy, url } = await setUp(bus);
+  for (const name of ['after', 'lastEventId']) {
+    proxy.faults.push(stream(notice('1@e', 'position', {})), stream(event(6)));
+    const events = subscribe(`${url}?${name}=5@e`);
+    await take(events);
+    await events.return();
+    assert.match(proxy.requests.at(-1).path, /=5(@|%40)e$/);
+  }
+}
+
+export async function aHistoryWithMaxQueuedEnds(bus) {
+  const { url } = await setUp(bus, 3);
+  for (const query of ['follow=0', 'before=4', 'until=2999-01-01T00:00:00Z']) {
+    const events = await Readable.from(subscribe(`${url}?maxQueued=16&${query}`)).toArray();
+    assert.equal(events.map(({ id }) => id).join(), '1,2,3');
+  }
 }
 
 // @long

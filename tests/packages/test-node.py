@@ -428,6 +428,23 @@ class Publishing(rig.Case):
             await assert.rejects(publisher.flush(), { code: 'quota_exceeded', status: 429 });"""
         self.finish(self.node(code, HEADWAY_TOKEN=self.daemon.token("producer", "publish b")))
 
+    def test_a_page_with_max_queued_repeats_nothing_after_a_restore(self):
+        self.start_daemon(f"--state-dir={self.folder}/state")
+        self.daemon.call("PUT", "/bus/b", {"storage": "durable"})
+        self.daemon.call("POST", "/bus/b/events", [{"topic": "t", "data": n} for n in range(3)])
+        epoch = self.daemon.call("GET", "/bus/b")["epoch"][:8]
+        self.daemon.end()
+        shutil.copytree(f"{self.folder}/state", f"{self.folder}/copy")
+        self.start_daemon(f"--state-dir={self.folder}/copy")
+        self.assertNotEqual(self.daemon.call("GET", "/bus/b")["epoch"][:8], epoch)
+        code = """const { subscribe } = await import(process.env.MODULE);
+            const url = `${(await startProxy()).address}/bus/b/events?maxQueued=16`;
+            const events = subscribe(url, { after: process.env.AFTER });
+            assert.equal((await events.next()).value.id, 3);
+            await events.return();"""
+        module = f"{node_package.built()}/node_modules/headway-client/dist/browser.js"
+        self.finish(self.node(code, MODULE=module, AFTER=f"2@{epoch}"))
+
     def test_a_bus_that_cannot_be_created_fails_a_batch_as_a_whole(self):
         self.start_daemon("--set=auto-create-buses=false")
         code = """const proxy = await startProxy();

@@ -46,6 +46,29 @@ class Notices(unittest.TestCase):
             subscription.feed(message("10@a") + notice)
             self.assertEqual(subscription.request().headers["Last-Event-ID"], expected, notice)
 
+    def test_a_return_to_a_closing_bus_is_logged_as_a_loss(self):
+        closed = message(None, "closed", reason="bus")
+        for after, connections, expected in (
+            ("1@a", [closed], "unknown number of events"),
+            (None, [message("1@a"), closed], "unknown number of events"),
+            (0, [closed], "beginning of the replay"),
+            (None, [closed], None),
+            ("1@a", [message("2@a") + closed], None),
+        ):
+            subscription = Subscription("b", headway._arguments.selection((), None, after=after))
+            with (self.assertLogs if expected else self.assertNoLogs)("headway") as logs:
+                for text in connections:
+                    subscription.begin({"content-type": "text/event-stream"})
+                    subscription.feed(text)
+            self.assertTrue(subscription.is_over)
+            if expected:
+                self.assertIn(expected, logs.output[0])
+
+    def test_no_notice_moves_a_reader_back_from_its_start(self):
+        subscription = Subscription("b", {"after": "10@a"})
+        subscription.feed(message("9@a", "position"))
+        self.assertNotIn("Last-Event-ID", subscription.request().headers)
+
     def test_a_value_that_is_not_repeated_after_a_gap_is_taken_back(self):
         def value(number, topic):
             envelope = {"id": number, "type": "message", "topic": topic, "data": 0, "retain": True}

@@ -450,6 +450,11 @@ export class Subscription {
     if (options.isFair) this.#seen = new Seen();
   }
 
+  /** The position after which the next connection would start, if there is one. */
+  get #start() {
+    return this.#position ?? this.#options.start ?? this.#options.after?.toString();
+  }
+
   /**
    * Returns the generator of the events. A generator queues return() and throw() behind a pending
    * next(), so both are wrapped to abort that next() first.
@@ -539,7 +544,8 @@ export class Subscription {
           signal.throwIfAborted();
           const event = this.#source.decode(frame.data);
           const isNotice = event.id === undefined && !('seq' in event);
-          if (isNotice && event.type === 'closed') return this.#heedEnd(event, frame.id, head);
+          if (isNotice && event.type === 'closed')
+            return this.#heedEnd(event, frame.id, head, isAccepted);
           if (!isAccepted) this.#noteAccepted(head);
           isAccepted = true;
           event.topic ??= event.type;
@@ -566,10 +572,16 @@ export class Subscription {
    * @param {Event} notice
    * @param {string | undefined} position
    * @param {Head} head
+   * @param {boolean} isAccepted whether the connection has had other frames
    */
-  #heedEnd({ data: { reason, message } }, position, head) {
+  #heedEnd({ data: { reason, message } }, position, head, isAccepted) {
+    const current = this.#start;
+    // A bus that is closing refuses new readers, which thus miss its last events.
+    if (reason === 'bus' && !isAccepted && current !== undefined) {
+      if (current === '0') this.#noteTruncation();
+      else this.#noteLoss(-1, 'the bus was closed');
+    }
     if (['end', 'bus'].includes(reason)) return;
-    const current = this.#position ?? this.#options.after?.toString();
     if (reason !== 'expired' && current && position && isBefore(current, position))
       this.#advance(position);
     // If a permission has ended, the next request gets the refusal.
@@ -631,11 +643,25 @@ export class Subscription {
   }
 
   /**
+   * Handles the notice `state_resync_required`, which a stream with `maxQueued` gets for a gap.
+   * @param {Data} data
+   */
+  #heedResync({ reason, lastDeliveredId, earliestAvailableId }) {
+    const count = earliestAvailableId - lastDeliveredId - 1;
+    // In a new epoch, such a stream starts over. After a restore, that would repeat events.
+    if (reason === 'epoch_reset' && count < 0 && this.#source.dropMaxQueued?.())
+      throw new HeadwayError('unavailable', 'the bus has a new epoch');
+    if ((this.#start ?? '0') === '0' && reason !== 'replay_budget_exceeded') this.#noteTruncation();
+    else this.#noteLoss(reason === 'ring_evicted' ? count : -1, reason);
+  }
+
+  /**
    * @param {Event} notice
    * @param {string} [position]
    */
   *#heedNotice({ type, data }, position) {
     if (data?.truncated && ['position', 'replay_complete'].includes(type)) this.#noteTruncation();
+    if (type === 'state_resync_required') this.#heedResync(data);
     // After these notices, the ids that were seen may be used again for other events.
     if (data?.reason === 'unknown_position' || type === 'state_resync_required')
       this.#seen?.forgetUpTo(Infinity);
@@ -662,8 +688,7 @@ export class Subscription {
         yield this.#deliver({ id: 0, type: 'message', topic, data: null, retain: true });
       this.#reset = undefined;
     }
-    const current = this.#position ?? String(this.#options.after ?? 0);
-    if (position !== undefined && !isBefore(position, current)) this.#advance(position);
+    if (position !== undefined && !isBefore(position, this.#start ?? '0')) this.#advance(position);
   }
 
   /**
@@ -926,7 +951,7 @@ class PageSource {
     // The position goes into the URL, because the header Last-Event-ID would need a CORS preflight.
     if (position !== undefined) {
       this.#url.searchParams.set('after', position);
-      for (const name of ['last', 'since']) this.#url.searchParams.delete(name);
+      for (const name of ['last', 'since', 'lastEventId']) this.#url.searchParams.delete(name);
     }
     this.#connection = new FetchConnection(this.#url, this.endpoint);
     return this.#connection;
@@ -967,6 +992,12 @@ class PageSource {
       );
     this.#url.searchParams.set('ticket', ticket.trim());
     this.#needsTicket = false;
+  }
+
+  dropMaxQueued() {
+    const hadIt = this.#url.searchParams.has('maxQueued');
+    this.#url.searchParams.delete('maxQueued');
+    return hadIt;
   }
 
   onPosition() {
@@ -1048,12 +1079,17 @@ export function subscribe(url, options = {}) {
     target.searchParams.append('topic', topic);
   }
   if (after !== undefined) target.searchParams.set('after', String(after));
+  const query = target.searchParams;
+  // A history needs no buffer, and with one it would lack the notice that says that it is complete.
+  if (query.has('until') || query.has('before') || query.get('follow') === '0')
+    query.delete('maxQueued');
   return new Subscription(new PageSource(target, ticket, pauseWhenHidden), {
     bus: /\/bus\/([^/]+)/.exec(target.pathname)?.[1] ?? target.pathname,
     after,
+    start: query.get('lastEventId') || query.get('after') || undefined,
     follows: true,
     isFair: fair,
-    tracksValues: target.searchParams.has('values'),
+    tracksValues: query.has('values'),
     signal,
     onLoss,
     warn: (message) => console.warn(`headway: ${message}`),

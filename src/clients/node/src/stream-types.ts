@@ -40,6 +40,8 @@ export interface Source {
   open(position: string | undefined, signal: AbortSignal): Connection | Promise<Connection>;
   decode(text: string): Event;
   onAccepted?(): void;
+  /** Leaves `maxQueued` out of further requests. Returns whether the last one had it. */
+  dropMaxQueued?(): boolean;
   /** The subscription has reached a position from which it can resume. */
   onPosition?(): void;
   /** Returns whether to connect again at once. */
@@ -49,6 +51,8 @@ export interface Source {
 export interface StreamOptions {
   bus: string;
   after?: number | string;
+  /** The position in the URL of a page, if any. It is not checked, and overrides `after`. */
+  start?: string;
   /** Whether to wait for new events, and for headwayd without the limit `retryMs`. */
   follows: boolean;
   tracksValues: boolean;

@@ -20,6 +20,7 @@ from ._seen import Seen
 from ._types import Error, Event, Json, decode, log, to_event
 
 SILENCE_MAX = 60  # seconds, which is four heartbeats
+_TRUNCATED = 'bus "%s" no longer had the beginning of the replay'
 
 
 def add_loss(bus: str, lost: int, gap: Json) -> int:
@@ -67,6 +68,7 @@ class Subscription:
         self.parameters = parameters
         self.position: str | None = None
         self.lost = 0
+        self.is_accepted = False  # whether this connection has had a message other than `closed`
         self.is_truncated = False
         self.has_begun = False  # whether the reader has got an event
         # While headwayd repeats the retained values after a gap, this has the positions that were
@@ -108,6 +110,7 @@ class Subscription:
                 "the answer is not an event stream, so it is not from headwayd", "invalid_answer"
             )
         self.pieces, self.fields, self.has_retry = [], {}, False
+        self.is_accepted = False
         self.epoch = headers.get("headway-epoch", "")[:8]
         # A subscription that is temporarily refused also gets the status 200, so a successful
         # answer can have Retry-After.
@@ -162,9 +165,21 @@ class Subscription:
         if not offered and "seq" in envelope and self.epoch:
             # In a fair stream, this event has overtaken event 1, so the position is still 0.
             return f"0@{self.epoch}"
-        if "id" in envelope or not offered or not self.position:
+        if "id" in envelope or not offered or not (current := self._find_start()):
             return offered
-        return offered if _may_move(envelope, self.position, offered) else self.position
+        return offered if _may_move(envelope, current, offered) else self.position
+
+    def _find_start(self) -> str | None:
+        """Returns the position after which the next connection would start, if there is one."""
+        after = self.parameters.get("after")
+        return self.position or (None if after is None else str(after))
+
+    def _note_closing_bus(self) -> None:
+        """A bus that is closing refuses new readers, which thus miss its last events."""
+        if (start := self._find_start()) == "0":
+            log.warning(_TRUNCATED, self.bus)
+        elif start is not None:
+            add_loss(self.bus, 0, {"reason": "the bus was closed"})
 
     def _note_truncation(self) -> None:
         """Records that the beginning of the replay is missing.
@@ -173,17 +188,19 @@ class Subscription:
         then, it cannot be marked as truncated, so a warning is logged instead.
         """
         if self.has_begun and not self.is_truncated:
-            log.warning('bus "%s" no longer had the beginning of the replay', self.bus)
+            log.warning(_TRUNCATED, self.bus)
         self.is_truncated = True
 
     def _accept(self, envelope: Json, position: str | None) -> list[Event]:
         kind, data = envelope["type"], envelope.get("data") or {}
         if "id" not in envelope and kind == "closed":
             self.is_over |= envelope["data"].get("reason") in ("bus", "end")
+            if data.get("reason") == "bus" and not self.is_accepted:
+                self._note_closing_bus()
             if "message" in envelope["data"]:
                 log.warning("%s; trying again", envelope["data"]["message"])
             return []
-        self.backoff.delay = 0
+        self.backoff.delay, self.is_accepted = 0, True
         if "id" in envelope:
             is_new = self._note_event(envelope, position)
             if envelope.get("retain") and self.parameters.get("values"):
