@@ -15,6 +15,7 @@ package_tests = {
   'python': [files('test-python.py'), []],
   'python-answers': [files('test-python-answers.py'), []],
   'python-connecting': [files('test-python-connecting.py'), []],
+  'python-endings': [files('test-python-endings.py'), []],
   'python-publisher': [files('test-python-publisher.py'), late_thread],
   'python-reports': [files('test-python-reports.py'), []],
   'python-streams': [files('test-python-streams.py'), []],

@@ -21,6 +21,7 @@ import httpx
 from ._endpoint import Endpoint
 from ._http import CONNECT_TIMEOUT, IDLE_MAX, Connection, Stream
 from ._protocol import Answer, Request
+from ._types import Error
 
 CANCEL_PAUSE = 0.1  # seconds
 
@@ -113,40 +114,43 @@ class AsyncConnection:
 
     def __init__(self, endpoint: Endpoint) -> None:
         self.endpoint = endpoint
+        self.stream: Any = None  # httpcore's wrapper of the latest socket
         self._create_transport()
 
     def _create_transport(self) -> None:
         self.socket_path = self.endpoint.socket_path
         self.transport = httpx.AsyncHTTPTransport(**_options(self.endpoint))
 
+    async def _close_socket(self) -> None:
+        """httpx leaves the socket open if it is cancelled during the TLS handshake, or again while
+        it cleans up, as happens in a cancel scope of anyio. This closes it before it first waits.
+        """
+        stream, self.stream = self.stream, None
+        if stream is not None:
+            await stream.aclose()
+
     async def close(self) -> None:
+        await self._close_socket()
         await self.transport.aclose()
-
-    async def _request(self, request: Request) -> httpx.Response:
-        """httpx leaves the socket open if it is cancelled during the TLS handshake."""
-        streams = []
-
-        async def trace(step: str, info: dict[str, Any]) -> None:
-            if step.endswith((".connect_tcp.complete", ".connect_unix_socket.complete")):
-                streams.append(info["return_value"])
-
-        try:
-            return await self.transport.handle_async_request(
-                _build(self.endpoint, request, trace=trace)
-            )
-        except asyncio.CancelledError:
-            for stream in streams:
-                await stream.aclose()
-            raise
 
     async def _request_in_task(self, request: Request) -> httpx.Response:
         """httpx connects with anyio, which can swallow a cancellation that arrives at that moment.
         A task of its own keeps anyio away from the cancellation of the caller.
         """
-        task = asyncio.create_task(self._request(request))
+        is_cancelled = False
+
+        async def trace(step: str, info: dict[str, Any]) -> None:
+            if step.endswith((".connect_tcp.complete", ".connect_unix_socket.complete")):
+                self.stream = info["return_value"]
+                if is_cancelled:  # the caller may have called close() already
+                    await self._close_socket()
+
+        built = _build(self.endpoint, request, trace=trace)
+        task = asyncio.create_task(self.transport.handle_async_request(built))
         try:
             await asyncio.wait([task])
         except asyncio.CancelledError:
+            is_cancelled = True
             # asyncio would log an error that nobody has retrieved.
             task.add_done_callback(lambda done: done.cancelled() or done.exception())
             _cancel_until_done(task)
@@ -154,8 +158,7 @@ class AsyncConnection:
             raise
         return task.result()
 
-    @contextlib.asynccontextmanager
-    async def _respond(self, request: Request) -> AsyncIterator[httpx.Response]:
+    async def _respond(self, request: Request) -> httpx.Response:
         self.endpoint.locate()
         if self.socket_path != self.endpoint.socket_path:
             await self.close()
@@ -169,23 +172,33 @@ class AsyncConnection:
                 if type(error).__module__.startswith("anyio"):
                     raise httpx.ReadError(type(error).__name__) from error
                 raise
-            try:
-                body = b"" if response.is_success else await response.aread()
-                self.endpoint.check(Answer(response.status_code, response.headers, body))
-                yield response
-            finally:
-                await response.aclose()
+            body = b"" if response.is_success else await response.aread()
+        self.endpoint.check(Answer(response.status_code, response.headers, body))
+        return response
 
-    @contextlib.asynccontextmanager
-    async def open(
-        self, request: Request
-    ) -> AsyncIterator[tuple[Mapping[str, str], AsyncIterator[bytes]]]:
-        async with self._respond(request) as response:
-            yield response.headers, response.aiter_bytes()
+    async def open(self, request: Request) -> tuple[Mapping[str, str], AsyncIterator[bytes]]:
+        """Returns the headers and the body of a stream, which the caller ends with close().
+
+        With a context manager, asyncio would log errors when it finalizes a dropped subscription,
+        because it closes the generators of both at the same time.
+        """
+        response = await self._respond(request)
+        return response.headers, self._read(response)
+
+    async def _read(self, response: httpx.Response) -> AsyncIterator[bytes]:
+        with _translating(self.endpoint):
+            async for piece in response.aiter_bytes():
+                yield piece
 
     async def _fetch(self, request: Request) -> Answer:
-        async with self._respond(request) as response:
-            return Answer(response.status_code, response.headers, await response.aread())
+        try:
+            response = await self._respond(request)
+            with _translating(self.endpoint):
+                return Answer(response.status_code, response.headers, await response.aread())
+        except Error as error:
+            if error.status is None:  # httpx would wait for the rest of a broken answer
+                await self.close()
+            raise
 
     async def send(self, request: Request) -> Answer:
         if request.deadline == math.inf:

@@ -24,6 +24,10 @@ from ._types import Error, Event
 if TYPE_CHECKING:
     from ._httpx import AsyncConnection
 
+# An event loop refers to its tasks only weakly. Without this set, the garbage collector would
+# destroy the task of a dropped subscription before its generator can cancel it.
+_reading_tasks: set[asyncio.Task[None]] = set()
+
 
 def _check_arrival(event: Event | None) -> Event:
     if event is None:
@@ -153,16 +157,23 @@ async def read_async(
         while not subscription.is_over:
             failure = None
             try:
-                async with connection.open(subscription.request()) as (headers, chunks):
-                    subscription.begin(headers)
-                    async for chunk in chunks:
-                        for event in subscription.feed(chunk):
-                            yield event
+                headers, chunks = await connection.open(subscription.request())
+                subscription.begin(headers)
+                async for chunk in chunks:
+                    for event in subscription.feed(chunk):
+                        yield event
             except Error as error:
                 failure = error
+            await connection.close()
             await asyncio.sleep(subscription.pause_after(failure))
     finally:
         await connection.close()
+
+
+def _forget_reader(task: asyncio.Task[None]) -> None:
+    _reading_tasks.remove(task)
+    if not task.cancelled():
+        task.exception()  # asyncio would log an error that nobody has retrieved
 
 
 async def _read_async_with_timeout(
@@ -176,6 +187,8 @@ async def _read_async_with_timeout(
                 await ready.put(event)
 
     reader, getter = asyncio.create_task(serve()), asyncio.create_task(ready.get())
+    _reading_tasks.add(reader)
+    reader.add_done_callback(_forget_reader)
     try:
         while getter.done() or not ready.empty() or not reader.done():
             await asyncio.wait([reader, getter], timeout=timeout, return_when="FIRST_COMPLETED")
@@ -188,7 +201,9 @@ async def _read_async_with_timeout(
     finally:
         getter.cancel()
         reader.cancel()
-        await asyncio.gather(reader, getter, return_exceptions=True)
+        await asyncio.wait(
+            [reader, getter]
+        )  # a cancel scope of anyio 3 would get stuck in gather()
 
 
 class AsyncEvents(AsyncGenerator[Event, None]):
