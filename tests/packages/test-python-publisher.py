@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """publisher() of the Python package."""
 import asyncio
+import gc
 import json
 import os
 import queue
@@ -9,6 +10,7 @@ import sys
 import textwrap
 import time
 import unittest.mock
+import weakref
 
 import python_flavors as flavors
 import rig
@@ -336,6 +338,22 @@ class Blocking(flavors.Case):
         for piping, feed in slow, fast:
             feed.give(END)
             piping.result(PATIENCE)
+
+    def test_it_is_freed_although_on_error_refers_to_it(self):
+        class Owner:
+            def note_failure(self, _error):
+                pass
+
+        for is_closed in True, False:
+            owner = Owner()
+            owner.publisher = self.client.publisher(self.bus, on_error=owner.note_failure)
+            self.call(owner.publisher.send, "t", is_closed)
+            if is_closed:
+                self.call(owner.publisher.close)
+            reference = weakref.ref(owner)
+            del owner
+            wait_for(lambda: gc.collect() >= 0 and reference() is None, "the end of the publisher")
+        self.assertEqual([event.data for event in self.direct.history(self.bus)], [True, False])
 
 
 class Asyncio(flavors.Asyncio, Blocking):

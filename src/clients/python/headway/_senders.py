@@ -227,8 +227,14 @@ class TaskSender:
         self.outbox, self.send, self.send_blocking = outbox, send, send_blocking
         self.reset()
         _senders.add(self)
-        self.adoption = weakref.finalize(self, _adopt, outbox, send_blocking)
-        self.adoption.atexit = False
+        # The finalizer keeps `on_error` alive, which may refer to the publisher. So it exists only
+        # while there are unsent events.
+        self.adoption: weakref.finalize | None = None
+
+    def _cancel_adoption(self) -> None:
+        if self.adoption is not None:
+            self.adoption.detach()
+            self.adoption = None
 
     def proceed_at_exit(self, _deadline: float) -> bool:
         """Hands the outbox to a ThreadSender, unless the event loop still runs in another thread.
@@ -236,7 +242,7 @@ class TaskSender:
         Returns whether the outbox is empty.
         """
         if not self.outbox.is_idle() and not (self.loop is not None and self.loop.is_running()):
-            self.adoption.detach()
+            self._cancel_adoption()
             _senders.discard(self)
             _heirs.append(ThreadSender(self.outbox, self.send_blocking))
         return self.outbox.is_idle()
@@ -261,6 +267,9 @@ class TaskSender:
         if self.timer is not None:
             self.timer.cancel()
             self.timer = None
+        if self.adoption is None:
+            self.adoption = weakref.finalize(self, _adopt, self.outbox, self.send_blocking)
+            self.adoption.atexit = False
         # The task serves all callers, so it must not count as a part of the job of one of them.
         self.task = contextvars.Context().run(lambda: asyncio.create_task(self._run()))
         self.task.add_done_callback(self._note_end)
@@ -269,6 +278,8 @@ class TaskSender:
         if task is self.task:
             self.task = None
             self._tell_progress()
+        if self.task is None and self.outbox.is_idle():
+            self._cancel_adoption()
 
     def _tell_progress(self) -> None:
         self.progress.set()
