@@ -194,7 +194,7 @@
         - ``epoch`` (s): the epoch of @after_id. If the epoch of the bus has changed and events may be missing, @events starts with a ``gap`` whose reason is ``restart``
         - ``values`` (b): return only the retained values whose ids are above @after_id, without waiting. Call again with the last id until @events is empty
 
-        Errors: ``InvalidPattern``, ``InvalidType``, ``InvalidOption``, ``QuotaExceeded`` (64 calls of this connection are already waiting, or it does not read its replies), ``Closed``, ``NotAuthorized``.
+        Errors: ``InvalidPattern``, ``InvalidType``, ``InvalidOption``, ``QuotaExceeded`` (64 calls of this connection are already waiting, or it does not read its replies), ``Closed``, ``Unavailable`` (headwayd is stopping, which also ends a call that is waiting; call again), ``NotAuthorized``.
     -->
     <method name="Fetch">
       <arg name="after_id" type="t" direction="in"/>
@@ -272,7 +272,7 @@
 
         A handler that times out three times in a row for one principal is suspended for that principal, whose events then bypass it, or are denied if ``on-error`` is ``deny``. After timeouts for three principals with no reply between them, it is suspended for all. Every 5 s it gets a copy of the latest such event, whose verdict is ignored; no event is copied twice. It is resumed when it replies in time, or replies late while no event is left to copy. These changes are logged.
 
-        If the connection of a ``pre`` handler with ``on-error`` set to ``deny`` closes without Unregister(), matching events continue to be denied (``Denied``, reason ``handler_gone``). This ends when a ``pre`` handler with the same ``name`` registers or, if it had no name, one with the same principal and @patterns. A caller that is allowed to close the bus can also call Unregister() on the old registration.
+        If the connection of a ``pre`` handler with ``on-error`` set to ``deny`` closes without Unregister(), matching events continue to be denied (``Denied``, reason ``handler_gone``), unless a ``pre`` handler with the same ``name`` and @patterns has registered after it and is still connected. The denial ends when a ``pre`` handler with the same ``name`` registers or, if it had no name, one with the same principal and @patterns. A caller that is allowed to close the bus can also call Unregister() on the old registration.
 
         A connection can have unanswered calls for 32 events or 256 KiB, and always for at least one event. Beyond that, up to eight of its handlers get one call each if they have no other unanswered call. Four of these calls are also available to handlers whose calls for a few principals have timed out. In the ``pre`` phase, an event of any size is handed over while less than 256 KiB are unanswered. A principal with an unanswered call that has timed out does not get the last free call of a handler. An event that cannot be handed over within ``timeout-ms`` is lost.
 

@@ -122,12 +122,19 @@ on_answer (GVariant *reply, GUnixFDList *fds, const GError *failure, gpointer us
 {
   g_autofree Question *question = user_data;
   Registration *self = question->self;
-  HwHandlerCall *call = question->call;
-  g_autoptr (HwPrincipal) principal = question->owed.principal;
+  g_autoptr (HwPrincipal) principal = NULL;
   g_autoptr (GError) error = failure != NULL ? g_error_copy (failure) : NULL;
   g_autofree char *name = error != NULL ? g_dbus_error_get_remote_error (error) : NULL;
   HwInstant now = hw_clock_now ();
+  HwHandlerCall *call;
 
+  /* When the message bus ends, nothing announces that the owner has left. The handler must count as
+   * absent and not as failing, so that the due events of a required one wait for its return.
+   * Dropping it can abandon the call of @question. */
+  if (g_error_matches (failure, G_IO_ERROR, G_IO_ERROR_CLOSED))
+    hw_handler_drop (self->handler, now);
+  call = question->call;
+  principal = question->owed.principal;
   if (call != NULL)
     g_hash_table_remove (self->calls, call);
   /* Room first, so that the next call need not wait for another turn. */

@@ -180,12 +180,16 @@ static void
 finish_closed (HwDBusReceive *self)
 {
   const HwSubscription *subscription = self->subscription;
-  GError *error =
-    self->is_fetch
-      ? g_error_new (HW_ERROR, HW_ERROR_CLOSED, "bus \"%s\" is closed", subscription->log->name)
-      : g_error_new (HW_ERROR, HW_ERROR_CLOSED, "subscription %u has ended and has no events left",
-                     subscription->number);
+  GError *error;
 
+  /* A subscription ends with headwayd, but the bus of a Fetch() will be there again. */
+  if (!self->is_fetch)
+    error = g_error_new (HW_ERROR, HW_ERROR_CLOSED,
+                         "subscription %u has ended and has no events left", subscription->number);
+  else if (self->call->door->is_shut_down)
+    error = hw_error_new_stopping ();
+  else
+    error = hw_error_new_closed (subscription->log->name);
   finish_with_error (self, error, TRUE);
 }
 

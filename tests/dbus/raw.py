@@ -58,9 +58,10 @@ class Raw:
             self.socket.sendall(b''.join(blob[:8] + serial.to_bytes(4, sys.byteorder) + blob[12:] for serial in serials))
             self.serial = serials[-1]
 
-    def reply(self, call):
+    def reply(self, call, body=None):
         self.serial += 1
         message = Gio.DBusMessage.new_method_reply(call)
+        message.set_body(body)
         message.set_serial(self.serial)
         self.socket.sendall(bytes(message.to_blob(Gio.DBusCapabilityFlags.NONE)))
 

@@ -249,7 +249,7 @@ def a_service_that_stops_begins_nothing(server, name):
     fetching = bus.start_fetch(1, timeout_ms=20000)
     client.test('ShutDown')
     expect('Closed', waiting.wait)
-    expect('Closed', fetching.wait)
+    expect('Unavailable', fetching.wait)
     for refused in (lambda: client.bus('other'), lambda: client.manager('GetBus', '(s)', name), bus.publish,
                     lambda: bus.publish_many([('a', '1')]), bus.subscribe, bus.fetch, lambda: bus.call('Close'),
                     lambda: bus.call('SetSnapshot', '(s)', '{}')):

@@ -171,8 +171,8 @@ void hw_handler_set_transport (HwHandler *self,
 void hw_handler_unregister (HwHandler *self, HwInstant now);
 
 /* The owner has left. Waiting events count as lost, calls under way as errors of their steps. The
- * handler ends at once, or it is GONE from now on if it is of phase `pre` and denies on errors.
- * Idempotent. */
+ * handler ends at once, or it is GONE from now on if it is of phase `pre`, denies on errors and has
+ * no running successor. Idempotent. */
 void hw_handler_drop (HwHandler *self, HwInstant now);
 
 /* The owner has lost its right. The handler ends at once, even if it denies on errors. */

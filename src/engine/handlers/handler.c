@@ -42,8 +42,9 @@ has_running_successor (const HwHandler *self)
         continue;
       if (strcmp (other->name, self->name) != 0)
         continue;
-      if (other->is_required || (other->number > self->number &&
-                                 g_strv_equal (other->filter->patterns, self->filter->patterns)))
+      if ((other->is_required && self->is_required) ||
+          (other->number > self->number &&
+           g_strv_equal (other->filter->patterns, self->filter->patterns)))
         return TRUE;
     }
   return FALSE;
@@ -55,7 +56,7 @@ hw_handler_must_stay (const HwHandler *self)
   if (self->is_required)
     return !self->bus->is_closed && !has_running_successor (self);
   return self->state < HW_HANDLER_DRAINING && self->phase == HW_PHASE_PRE &&
-         self->on_error == HW_ON_ERROR_DENY;
+         self->on_error == HW_ON_ERROR_DENY && !(self->is_named && has_running_successor (self));
 }
 
 /* Handlers are called in the order of their priority, then their name, then their registration. */
