@@ -353,6 +353,11 @@ skip_topic (HwLeader *leader, const Lane *lane, const char *key, guint64 number)
     return FALSE;
   self->oldest_skipped = n_skipped > 0 ? MIN (self->oldest_skipped, number) : number;
   if (n_skipped == 0)
+    self->newest_searched = self->scans[HW_ROWS_READY].current.newest;
+  /* The time counts from the end of the search for rows that can pass, or a slow search would start
+   * again before it has ended. Rows that have arrived since its start do not extend the time,
+   * because a steady stream of new topics would then keep the skipped ones waiting. */
+  if (n_skipped == 0 || number <= self->newest_searched)
     self->skipped_until_us = g_get_monotonic_time () + SKIP_US;
   g_hash_table_add (self->skipped, g_strdup (lane->name));
   g_hash_table_add (self->skipped, g_strdup (key));
@@ -372,22 +377,6 @@ start_row (HwLeader *leader, Lane *lane, const HwAnswer *answer, HwBatch *batch)
   leader->ingester.n_handing += lane->kind == HW_ROWS_FUTURE ? 1 : 0;
   batch->user_data = g_memdup2 (&row, sizeof row);
   return batch;
-}
-
-/* Hands a future row to the schedule. The commit that stores the scheduled event also deletes the
- * row, so the event is always in exactly one of the two places. Returns: as publish(). */
-static gboolean
-hand_over (HwLeader *leader, Lane *lane, guint64 number, const HwCaller *caller, HwBatch *batch)
-{
-  g_autofree char *name = name_record (number);
-  guint n_waiting = hw_timed_count_waiting (leader->member->log->bus);
-
-  hw_engine_publish (leader->member->machine->engine, caller, leader->member->log->bus, batch,
-                     hw_clock_now ());
-  if (hw_timed_count_waiting (leader->member->log->bus) > n_waiting)
-    hw_leader_put_record (leader, name, NULL);
-  lane->lacks_room = lane->blocked_from < G_MAXUINT;
-  return !lane->lacks_room;
 }
 
 /* Publishes the row in @answer, or hands it to the schedule. fetch_inbox() in inbox.sql describes
@@ -430,9 +419,6 @@ publish (HwLeader *leader, Lane *lane, const HwAnswer *answer)
         lane->blocked_from = (guint) answer->next;
       lane->lacks_room = !is_moving;
     }
-  else if (lane->kind == HW_ROWS_FUTURE)
-    is_moving = hand_over (leader, lane, answer->id, &caller,
-                           start_row (leader, lane, answer, g_steal_pointer (&batch)));
   else
     {
       batch->schedule.ends_record = name_record (answer->id);
@@ -440,6 +426,8 @@ publish (HwLeader *leader, Lane *lane, const HwAnswer *answer)
       hw_engine_publish (engine, &caller, bus,
                          start_row (leader, lane, answer, g_steal_pointer (&batch)),
                          hw_clock_now ());
+      lane->lacks_room = lane->kind == HW_ROWS_FUTURE && lane->blocked_from < G_MAXUINT;
+      is_moving = !lane->lacks_room;
     }
   hw_principal_unref (caller.principal);
   hw_standing_unref (caller.standing);

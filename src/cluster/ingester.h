@@ -54,6 +54,7 @@ typedef struct
   GHashTable *lanes;   /* owned: name of a principal → Lane (owned), see ingester.c */
   GHashTable *skipped; /* owned: the topics that fetch_inbox() in inbox.sql is to skip */
   guint64 oldest_skipped;
+  guint64 newest_searched; /* the highest row at the time when `skipped` got its first topic */
   gint64 skipped_until_us;
   guint n_handing;   /* rows handed to the schedule, which the next commit deletes */
   GArray *published; /* owned: HwInboxEvent, complete for the ids after `forgotten_id` */

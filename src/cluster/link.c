@@ -28,6 +28,7 @@ struct _HwLink
   int pid; /* of the server process */
   gboolean is_flushing;
   guint revision;                         /* of the schema of the last connection */
+  gboolean needs_migration;               /* likewise */
   char *identity;                         /* owned, nullable: see HwSession */
   guint n_queries;                        /* without an answer */
   HwQueryKind kinds[HW_LINK_QUERIES_MAX]; /* of these queries */
@@ -83,6 +84,12 @@ guint
 hw_link_get_revision (const HwLink *self)
 {
   return self->revision;
+}
+
+gboolean
+hw_link_needs_migration (const HwLink *self)
+{
+  return self->needs_migration;
 }
 
 const char *
@@ -284,9 +291,10 @@ on_connected (GObject *source, GAsyncResult *result, gpointer user_data)
       self->klass->lost (self->data, error);
       return;
     }
-  if (session->revision < HW_SCHEMA_REVISION && session->revision != self->revision)
+  if (session->needs_migration && session->revision != self->revision)
     g_warning ("the schema headway is out of date; " HW_MIGRATION_ADVICE);
   self->revision = session->revision;
+  self->needs_migration = session->needs_migration;
   self->connection = g_steal_pointer (&session->connection);
   self->identity = g_steal_pointer (&session->identity);
   self->pid = session->pid;

@@ -10,7 +10,7 @@
  * schema.sql installs. The top of sql/tables.sql says when to raise each number. */
 #define PROTOCOL  5
 #define TABLES    G_STRINGIFY (HW_SCHEMA_REVISION)
-#define FUNCTIONS "8"
+#define FUNCTIONS "9"
 
 #define OTHER_DATABASE ", or name another database in the setting cluster"
 
@@ -73,6 +73,7 @@ run_script (HwSession *session, gboolean may_change, guint revision, GError **er
   if (cause != NULL && cause->code == HW_ERROR_BUSY)
     g_message ("the migration has given way, because %s", cause->message);
   session->revision = revision;
+  session->needs_migration = TRUE;
   /* If the script has failed, the transaction that it began is still open. */
   if (PQtransactionStatus (session->connection) == PQTRANS_IDLE)
     return TRUE;

@@ -25,6 +25,8 @@ typedef struct
   guint64 timeline;   /* grows with each promotion; 0: unknown */
   guint revision;     /* of the schema; below HW_SCHEMA_REVISION if it could not be migrated */
   char *identity;     /* owned, nullable: of the cluster, the same on its standbys */
+  /* The tables or the functions are older than those of this headwayd. */
+  gboolean needs_migration;
 } HwSession;
 
 void hw_session_free (HwSession *self);

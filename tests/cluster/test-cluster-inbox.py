@@ -4,7 +4,9 @@
 
 With HEADWAY_LONG in the environment, the tests have their full size.
 """
+import contextlib
 import json
+import os
 import random
 import re
 import signal
@@ -12,7 +14,8 @@ import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from cluster_harness import HERE, main, read_text, wait_until
+from cluster_harness import HERE, Machine, main, read_text, wait_until
+from explain_case import ExplainCase
 from leader_case import MIB, JobsCase, count, settle, take, work_off
 from servers import PROGRAMS
 from support import IS_LONG, IS_SHORT, long
@@ -430,6 +433,105 @@ class RowsAreJobsTest(JobsCase):
         settle(a, "ack", take(a, 20))
         wait_until(lambda: a.call("GET", "/jobs?topic=due")["jobs"], "the due row")
         self.assertGreater(self.count_rows(), 100)
+
+
+class FetchTest(ExplainCase):
+    def list_fetches(self):
+        """Returns the number of rows in each answer."""
+        return [plan["Actual Rows"] for text, plan in self.read_plans() if "fetch_inbox (" in text]
+
+    def add_rows(self, total, topic):
+        self.sql(
+            f"SELECT count(headway.publish('jobs', {topic}, to_jsonb(repeat('x', 100)), "
+            f"principal => 'shop')) FROM generate_series(1, {total}) n"
+        )
+
+    def fill_queue(self):
+        a = self.machine("a").join(whenFull="refuse", keepBytes=2 * MIB)
+        a.call("PUT", "/groups/g", {"by": "topic"}, 201)
+        topics = (f"old.{n}" for n in range(9999))
+        for size in 20_000, 1000, 1:
+            event = {"data": "x" * size, "principal": "shop"}
+            while a.ask("POST", "/events", {"topic": next(topics), **event})[0] == 200:
+                pass
+        return a
+
+    def test_the_search_among_waiting_topics_ends_on_a_slow_database(self):
+        a = self.fill_queue()
+        self.sql(
+            """ALTER FUNCTION headway.find_passing_row RENAME TO find_quickly;
+               CREATE FUNCTION headway.find_passing_row(bigint, text, jsonb) RETURNS headway.inbox
+               LANGUAGE sql AS 'SELECT pg_sleep(0.11); SELECT headway.find_quickly($1, $2, $3)'"""
+        )
+        self.add_rows(1500, "'new.' || n")
+        # A cancellation is answered only when the leader has stopped looking for rows that can pass.
+        self.assertEqual(a.call("POST", "/jobs/cancel", {"topics": ["none"]})["count"], 0)
+        self.assertEqual(a.shell("headway cancel jobs --all >&2; headway wait jobs"), "")
+        self.assertEqual(self.sql("SELECT count(*) FROM headway.inbox"), "0")
+
+    def test_new_topics_do_not_keep_a_skipped_one_waiting(self):
+        a = self.fill_queue()
+        session = self.open_session()
+        session("SET headway.notify = on")
+        self.add_rows(1, "'first'")
+        # No row of this size fits, so the leader skips one new topic after another.
+        large = "SELECT headway.publish('jobs', 'new.{}', to_jsonb(repeat('x', 30000)), principal => 'shop')"
+        for n in range(40):
+            session(large.format(n))
+            if n == 2:
+                settle(a, "ack", take(a))
+            if self.sql("SELECT count(*) FROM headway.inbox WHERE topic = 'first'") == "0":
+                return
+            time.sleep(0.05)
+        self.fail("the first row is still waiting")
+
+    def test_the_search_does_not_look_up_every_topic(self):
+        self.machine("a").join().stop()
+        self.add_rows(3000, "'t.' || n")
+        self.add_rows(3000, "'flood'")
+        self.add_rows(1, "'last'")
+        self.explain(nested=True)
+
+        def search(n_skipped):
+            """Returns the topic of the first row that passes, and the number of statements."""
+            self.forget_plans()
+            topic = self.sql(
+                f"""SELECT topic FROM headway.find_passing_row(1, 'shop', '{{"shop flood": 0}}' ||
+                    (SELECT jsonb_object_agg('shop t.' || n, 0) FROM generate_series(1, {n_skipped}) n))"""
+            )
+            return topic, len(self.read_plans())
+
+        for n_skipped in 1, 1023:
+            topic, n_statements = search(n_skipped)
+            self.assertEqual(topic, f"t.{n_skipped + 1}")
+            self.assertLess(n_statements, 100)
+        self.assertEqual(search(3000)[0], "last")
+
+    def test_a_row_is_scheduled_once_while_a_time_zone_loads(self):
+        self.explain(nested=False)
+        # Loading this zone takes until the test closes the pipe.
+        os.mkfifo(zone := f"{self.folder}/Slow")
+        settings = f"cluster='{self.servers.address()}'\n"
+        a = Machine(self, "a", settings, ("env", f"TZDIR={self.folder}")).join()
+        calendar = {"topic": "t", "data": 1, "cron": "@yearly", "timeZone": "Slow"}
+
+        def open_zone():
+            with contextlib.suppress(OSError):
+                return open(os.open(zone, os.O_WRONLY | os.O_NONBLOCK), "wb")
+
+        with ThreadPoolExecutor() as pool:
+            refusal = pool.submit(a.ask, "POST", "/events", calendar, Idempotency_Key="k")
+            with wait_until(open_zone, "the loading of the zone"):
+                self.sql("SELECT headway.publish('jobs', 'row', '1', at => now() + '1 day')")
+                listing = pool.submit(a.call, "GET", "/scheduled")
+                wait_until(lambda: any(self.list_fetches()), "the fetch of the row")
+                # This publish uses the same connection, so the leader has the row afterwards.
+                a.post({})
+            self.assertIn("is unknown", refusal.result()[1]["error"])
+            listing.result()
+        events = a.call("GET", "/scheduled")["events"]
+        self.assertEqual([each["event"]["topic"] for each in events], ["row"])
+        self.assertEqual(self.sql("SELECT count(*) FROM headway.inbox"), "0")
 
 
 if __name__ == "__main__":

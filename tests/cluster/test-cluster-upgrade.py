@@ -257,6 +257,46 @@ class Upgrade07Test(Upgrade06Test):
         self.assertEqual([event["id"] for event in page["events"]], [3])
         self.assertEqual([(gap["firstId"], gap["lastId"]) for gap in page["gaps"]], [(2, 2)])
 
+    def read_functions(self):
+        return self.sql(
+            """SELECT md5(string_agg(prosrc, '' ORDER BY oid::regprocedure::text)) FROM pg_proc
+               WHERE pronamespace = 'headway'::regnamespace"""
+        )
+
+    def test_it_gets_the_current_functions_despite_an_open_transaction(self):
+        old = self.read_functions()
+        application = self.open_session()
+        application("BEGIN; SELECT headway.publish('inbox', 'third', '3')")
+        application("LOCK headway.bus, headway.commit, headway.inbox IN ROW EXCLUSIVE MODE")
+        self.join(machine := self.machine("a"), ["inbox"])
+        self.assert_migrated()
+        migrated = self.read_functions()
+        self.assertEqual(application("SELECT headway.publish('inbox', 'fourth', '4'); COMMIT"), "")
+        wait_until(lambda: self.call("GET", "inbox")["lastEventId"] == 4, "the rows")
+        self.assertNotRegex(machine.daemon.errors(), "given way|out of date")
+        machine.stop()
+        self.sql("DROP SCHEMA headway CASCADE")
+        self.run_file(SCRIPT)
+        self.assertEqual(migrated, self.read_functions())
+        self.assertNotEqual(migrated, old)
+
+    def test_a_machine_that_has_only_looked_up_buses_migrates_when_it_joins(self):
+        old, machine = self.read_functions(), self.machine("a")
+        machine.request("GET", "/bus/missing/log?after=1@1a2b3c4d")
+        wait_until(lambda: "out of date" in machine.daemon.errors(), "the connection")
+        self.assertEqual(self.read_functions(), old)
+        self.join(machine, ["inbox"])
+        self.assert_migrated()
+
+    def test_a_user_who_cannot_replace_the_functions_is_told_and_goes_on(self):
+        old = self.read_functions()
+        name = f"clerk{self.release.replace('.', '')}"
+        self.join(machine := self.machine("a", self.add_user(name)))
+        self.assert_jobs_go_on()
+        wait_until(lambda: self.call("GET", "inbox")["lastEventId"] == 2, "the rows")
+        self.assertEqual(self.read_functions(), old)
+        self.assertIn("out of date", machine.daemon.errors())
+
 
 @long
 @needs("release:0.8.0")

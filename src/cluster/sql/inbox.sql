@@ -287,12 +287,14 @@ BEGIN
 END $$;
 
 -- Returns the first ready row of a principal whose topic is not `skipped`. It reads one row for each
--- topic. If the principal has 2048 topics or more, it scans the rows of the principal instead.
+-- topic, which is cheap if a few topics have many rows. With many topics it is cheaper to scan the rows
+-- in their order, so it tries longer and longer scans on the way, and scans all rows after 2048 topics.
 CREATE OR REPLACE FUNCTION headway.find_passing_row(log bigint, who text, skipped jsonb) RETURNS headway.inbox
 STABLE LANGUAGE plpgsql AS $$
 DECLARE
   head headway.inbox;
   first headway.inbox;
+  front headway.inbox;
 BEGIN
   FOR n IN 1 .. 2048 LOOP
     SELECT * INTO head FROM headway.inbox WHERE bus = log AND refused IS NULL AND is_ready AND principal = who COLLATE "C"
@@ -301,6 +303,14 @@ BEGIN
       RETURN first;
     ELSIF NOT skipped ? (who || ' ' || head.topic) AND ((head.due, head.number) > (first.due, first.number)) IS NOT TRUE THEN
       first := head;
+    END IF;
+    IF n IN (8, 64, 512) THEN
+      SELECT * INTO front FROM (
+        SELECT * FROM headway.inbox WHERE bus = log AND refused IS NULL AND is_ready AND principal = who COLLATE "C"
+        ORDER BY due, number LIMIT 64 * n) i WHERE NOT skipped ? (who || ' ' || topic) LIMIT 1;
+      IF FOUND THEN
+        RETURN front;
+      END IF;
     END IF;
   END LOOP;
   RETURN (SELECT i FROM headway.inbox i WHERE bus = log AND refused IS NULL AND is_ready AND principal = who COLLATE "C"

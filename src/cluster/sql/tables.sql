@@ -46,7 +46,7 @@ BEGIN
   IF to_regclass('headway.revision') IS NOT NULL THEN
     SELECT tables, functions INTO STRICT step, functions_found FROM headway.revision;
   END IF;
-  IF step > 10 OR functions_found > 8 THEN
+  IF step > 10 OR functions_found > 9 THEN
     RAISE 'the schema headway was created by a newer Headway';
   END IF;
 
@@ -299,5 +299,5 @@ BEGIN
     EXECUTE format('ALTER TABLE headway.%I OWNER TO %s', granted.name, granted.role);
   END LOOP;
 
-  UPDATE headway.revision SET tables = 10, functions = 8;
+  UPDATE headway.revision SET tables = 10, functions = 9;
 END $steps$;

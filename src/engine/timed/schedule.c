@@ -337,6 +337,11 @@ add (HwSchedule *self, const HwCaller *caller, HwBatch *batch, HwScheduleEntry *
    * publish may yet fail. */
   if (batch->is_repetition)
     g_ptr_array_set_size (found, 0);
+  /* The commit that stores the event also deletes its row from the inbox of a cluster, so that the
+   * event is always in exactly one of the two places. */
+  if (batch->schedule.ends_record != NULL)
+    hw_store_put_record (self->bus->log->store, self->bus->log, HW_RECORD_OF_LOG,
+                         batch->schedule.ends_record, NULL);
   commit (self, batch->is_repetition ? NULL : entry, found, on_added, batch);
 }
 
