@@ -2,10 +2,13 @@
 """The Python package closes its sockets at whichever step of connecting a call ends."""
 import asyncio
 import contextlib
+import gc
+import importlib.metadata
 import os
 import signal
 import socket
 import threading
+import time
 import unittest.mock
 
 import anyio
@@ -15,6 +18,8 @@ from rig import PATIENCE, wait_for
 import headway
 
 NAME = "headway.test"
+# Later versions leave a socket to the garbage collector if they are cancelled just as it connects.
+HAS_ANYIO_3 = importlib.metadata.version("anyio").startswith("3.")
 
 
 class Case(rig.Case):
@@ -78,6 +83,10 @@ class Asyncio(Case):
         await client.close()
         for _ in range(20):
             await asyncio.sleep(0)
+        deadline = time.monotonic() + PATIENCE
+        while not HAS_ANYIO_3 and self.still_open() and time.monotonic() < deadline:
+            await asyncio.sleep(0.05)
+            gc.collect()
         self.assertEqual(self.still_open(), [], context)
         self.assertEqual(asyncio.all_tasks(), {asyncio.current_task()}, context)
 
@@ -92,6 +101,7 @@ class Asyncio(Case):
             call.cancel()
             await asyncio.wait([call], timeout=PATIENCE)
             self.assertTrue(call.done(), (address, turns))
+            del call  # its traceback can refer to a socket that anyio has dropped
             await self.check_all_closed(client, address, turns)
 
         def look_up_at_once(_executor, function, *args):
