@@ -114,6 +114,32 @@ class Installed(rig.Case):
         program = self.node("trust", **variables)
         self.assertEqual((program.wait_exit(), program.out), (0, ["connection_failed", "1"]))
 
+    def test_publishers_keep_their_connections_over_https(self):
+        token = self.start_with_tcp()
+        # Without WebAssembly the client stays on node:https. The clock of idle connections is
+        # stopped, so that none expires on a busy machine.
+        write(
+            f"{self.app}/crowd.js",
+            """import tls from 'node:tls';
+            import { Client } from 'headway-client';
+            delete globalThis.WebAssembly;
+            tls.TLSSocket.prototype.setTimeout = function () { return this; };
+            const { connect } = tls;
+            let count = 0;
+            tls.connect = (...options) => (count++, connect(...options));
+            const client = new Client({ caFile: 'cert.pem' });
+            await client.createBus('b', { storage: 'durable' });
+            const publishers = Array.from({ length: 100 }, () => client.publisher('b'));
+            for (let round = 0; round < 6; round++)
+              await Promise.all(publishers.map((each) => each.pipe('t', [1])));
+            console.log(count);""",
+        )
+        program = self.node(
+            "crowd", HEADWAY_ADDRESS=self.daemon.addresses["https"], HEADWAY_TOKEN=token
+        )
+        self.assertEqual(program.wait_exit(), 0)
+        self.assertLessEqual(int(program.out[0]), 101)
+
     @long
     def test_the_example_that_fails_jobs(self):
         self.start_daemon()

@@ -205,7 +205,10 @@ export class Exchange implements Poll, Connection {
     this.expectData();
     this.#unwatch();
     this.#attemptsLeft = 0;
-    this.#request.destroy();
+    // Over TLS, Node.js may learn only after the answer that the request has been written, and does
+    // not return the socket to the agent before. A success shows that the server has all of it.
+    const isDone = this.#answer?.readableEnded && (this.#answer.statusCode ?? 0) < 300;
+    if (!isDone) this.#request.destroy();
   }
 }
 
