@@ -512,7 +512,8 @@ hw_cli_check_choice (
 }
 
 /* Joins @words with spaces. A word, or a line of one, may be the `FIRST-LAST COUNT` that `pub
- * --lines` prints. COUNT is no id, and is left out. A number above the size of the range stays. */
+ * --lines` prints, and then loses its count. A number that exceeds the size of the range cannot be
+ * such a count, so it is kept as an id. */
 static char *
 join_ids (char **words)
 {

@@ -132,7 +132,7 @@ on_answer (GVariant *reply, GUnixFDList *fds, const GError *failure, gpointer us
    * absent and not as failing, so that the due events of a required one wait for its return.
    * Dropping it can abandon the call of @question. */
   if (g_error_matches (failure, G_IO_ERROR, G_IO_ERROR_CLOSED))
-    hw_handler_drop (self->handler, now);
+    hw_handler_cut_off (self->handler, now);
   call = question->call;
   principal = question->owed.principal;
   if (call != NULL)

@@ -187,7 +187,7 @@ finish_closed (HwDBusReceive *self)
     error = g_error_new (HW_ERROR, HW_ERROR_CLOSED,
                          "subscription %u has ended and has no events left", subscription->number);
   else if (self->call->door->is_shut_down)
-    error = hw_error_new_stopping ();
+    error = g_error_new_literal (HW_ERROR, HW_ERROR_UNAVAILABLE, "headwayd is stopping");
   else
     error = hw_error_new_closed (subscription->log->name);
   finish_with_error (self, error, TRUE);

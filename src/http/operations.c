@@ -89,9 +89,9 @@ on_reply (const HwReply *reply, const GError *error, gpointer user_data)
     }
 }
 
-/* The client may have closed only its sending side, so every request still gets a true answer. A
- * take is cancelled, because a job that was handed to a client that has gone would be stuck until
- * its lease expires. A list that waits is cancelled too, so that abandoned ones do not pile up. Any
+/* Cancels a take when its client hangs up, because a job that was handed to that client would be
+ * stuck until its lease expires. A list with `wait` is cancelled too, so that abandoned ones do not
+ * pile up. Both get an empty answer, since the client may have closed only its sending side. Any
  * other operation goes on, but on a cluster bus it may be dropped if it cannot be sent to the
  * leader. */
 static void
@@ -101,13 +101,7 @@ on_hang_up (HwHttpRequest *request)
 
   if (call->id != HW_OPERATION_TAKE && !call->has_wait)
     hw_reply_to_leave (&call->reply_to);
-  else if (!hw_reply_to_cancel (&call->reply_to, hw_clock_now ()))
-    return;
-  else if (call->has_wait)
-    hw_http_request_answer_text (request, 400, "invalid_request",
-                                 "the client has closed its side of the connection during the "
-                                 "wait; keep the connection open, or omit the parameter wait");
-  else
+  else if (hw_reply_to_cancel (&call->reply_to, hw_clock_now ()))
     on_reply (&(HwReply){ 0 }, NULL, request);
 }
 

@@ -16,9 +16,9 @@ class EndingsTest(SessionCase):
         super().setUp()
         self.path = self.root.create("d", storage=GLib.Variant("s", "durable"))
 
-    def guard(self, name="amounts", patterns=("t.*",), required=False):
+    def guard(self, name="amounts", patterns=("t.*",), required=False, on_error="deny"):
         """Registers a guard on a connection of its own, which answers no call by itself."""
-        options = {"phase": "pre", "on-error": "deny", **({"name": name} if name else {})}
+        options = {"phase": "pre", "on-error": on_error, **({"name": name} if name else {})}
         options = {key: GLib.Variant("s", value) for key, value in options.items()}
         options |= variants({"timeout_ms": 60_000, "required": GLib.Variant("b", required)})
         raw = self.raw()
@@ -67,8 +67,10 @@ class EndingsTest(SessionCase):
             list(range(20)),
         )
 
-    def check_end_of_message_bus(self, number):
+    def check_end_of_message_bus(self, number, has_namesake=False):
         self.schedule_and_ask(self.guard(required=True))
+        if has_namesake:
+            self.guard()
         self.message_bus.process.send_signal(number)
         self.assertEqual(self.daemon.process.wait(PATIENCE), 0)
         self.message_bus.stop()
@@ -78,6 +80,7 @@ class EndingsTest(SessionCase):
         self.addCleanup(self.message_bus.stop)
         self.daemon = self.run_daemon()
         self.addCleanup(self.daemon.end)
+        self.assertEqual(len(self.client().call(self.path, BUS, "ListHandlers")[0]), 1)
         self.assert_due_events_are_published()
 
     def test_due_events_outlast_a_stop_of_the_message_bus(self):
@@ -85,6 +88,9 @@ class EndingsTest(SessionCase):
 
     def test_due_events_outlast_a_crash_of_the_message_bus(self):
         self.check_end_of_message_bus(signal.SIGKILL)
+
+    def test_a_namesake_that_ends_with_the_message_bus_is_no_successor(self):
+        self.check_end_of_message_bus(signal.SIGTERM, has_namesake=True)
 
     def test_due_events_outlast_a_crash_of_the_guard(self):
         self.schedule_and_ask(guard := self.guard(required=True))
@@ -107,6 +113,7 @@ class EndingsTest(SessionCase):
             "other-name": ({}, {"name": "other"}),
             "other-patterns": ({}, {"patterns": ["u.*"]}),
             "required-with-other-patterns": ({}, {"patterns": ["u.*"], "required": True}),
+            "passing-on-errors": ({}, {"on_error": "continue"}),
             "unnamed": ({"name": None}, {"name": None}),
         }
         for bus, (first, second) in cases.items():

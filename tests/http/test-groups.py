@@ -212,7 +212,7 @@ class WaitTest(GroupCase):
         answer.begin()
         return answer.status, json.load(answer)
 
-    def test_a_client_that_half_closes_is_never_told_that_there_are_no_jobs(self):
+    def test_a_client_that_half_closes_gets_its_list_but_does_not_wait(self):
         self.ask("PUT", "/bus/b", status=201)
         self.ask("PUT", GROUP, status=201)
         for _ in range(3):
@@ -221,7 +221,7 @@ class WaitTest(GroupCase):
         for path in "/bus/b/jobs?topic=b.*", "/bus/b/jobs?topic=b.x":
             self.assertEqual(self.ask_and_half_close(path), (200, self.ask("GET", path)))
         status, answer = self.ask_and_half_close("/bus/b/jobs?id=1&wait=60s")
-        self.assertEqual((status, answer["code"]), (400, "invalid_request"))
+        self.assertEqual((status, answer["finished"]), (200, False))
 
     def test_a_wait_ends_with_the_group_the_bus_or_headwayd(self):
         self.ask("PUT", "/bus/b", status=201)

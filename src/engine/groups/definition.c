@@ -95,11 +95,12 @@ hw_group_compare (const HwGroup *self,
       if ((field->flags & HW_FIELD_IMMUTABLE) != 0)
         return HW_REFUSE (
           error, HW_ERROR_GROUP_EXISTS,
-          "group \"%s\" already exists with %s \"%s\", not \"%s\"; keep that option, and add "
-          "a further group for any new topic; a group that replaces this one runs all finished "
-          "jobs "
-          "again unless it starts from now",
-          self->name, field->key, old_text = print_option (old), new_text = print_option (new));
+          "group \"%s\" already exists with %s \"%s\", not \"%s\"; %s, because a new group for the "
+          "same events runs all finished jobs again",
+          self->name, field->key, old_text = print_option (old), new_text = print_option (new),
+          field->type == HW_FIELD_STRV
+            ? "add a further group that has only the new topic or type"
+            : "use another name or delete the group only if its jobs may be repeated");
       *changed |= bit;
     }
   return TRUE;

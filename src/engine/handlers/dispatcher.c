@@ -274,14 +274,14 @@ hw_handler_revoke (HwHandler *self, HwInstant now)
   hw_dispatcher_run (dispatcher, now);
 }
 
-void
-hw_handler_drop (HwHandler *self, HwInstant now)
+static void
+drop (HwHandler *self, gboolean must_stay, HwInstant now)
 {
   g_autoptr (HwHandler) guard = g_object_ref (self);
 
   if (self->state == HW_HANDLER_ENDED || self->state == HW_HANDLER_GONE)
     return;
-  if (hw_handler_must_stay (self))
+  if (must_stay)
     {
       hw_suspension_end (self, HW_HANDLER_GONE);
       hw_suspension_trim (self, 0, now);
@@ -290,6 +290,18 @@ hw_handler_drop (HwHandler *self, HwInstant now)
   else
     end_handler (self, now);
   hw_dispatcher_run (self->dispatcher, now);
+}
+
+void
+hw_handler_drop (HwHandler *self, HwInstant now)
+{
+  drop (self, self->state != HW_HANDLER_ENDED && hw_handler_must_stay (self), now);
+}
+
+void
+hw_handler_cut_off (HwHandler *self, HwInstant now)
+{
+  drop (self, self->state != HW_HANDLER_ENDED && hw_handler_fails_closed (self), now);
 }
 
 void

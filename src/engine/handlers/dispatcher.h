@@ -174,6 +174,8 @@ void hw_handler_unregister (HwHandler *self, HwInstant now);
  * handler ends at once, or it is GONE from now on if it is of phase `pre`, denies on errors and has
  * no running successor. Idempotent. */
 void hw_handler_drop (HwHandler *self, HwInstant now);
+/* The same if the owners of all handlers are out of reach, so that none can be a successor. */
+void hw_handler_cut_off (HwHandler *self, HwInstant now);
 
 /* The owner has lost its right. The handler ends at once, even if it denies on errors. */
 void hw_handler_revoke (HwHandler *self, HwInstant now);

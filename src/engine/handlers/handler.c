@@ -42,6 +42,10 @@ has_running_successor (const HwHandler *self)
         continue;
       if (strcmp (other->name, self->name) != 0)
         continue;
+      /* Running a required guard without that option is the way to end the requirement. Any other
+       * guard stays unless its successor fails closed too. */
+      if (!self->is_required && other->on_error != HW_ON_ERROR_DENY)
+        continue;
       if ((other->is_required && self->is_required) ||
           (other->number > self->number &&
            g_strv_equal (other->filter->patterns, self->filter->patterns)))
@@ -51,12 +55,18 @@ has_running_successor (const HwHandler *self)
 }
 
 gboolean
-hw_handler_must_stay (const HwHandler *self)
+hw_handler_fails_closed (const HwHandler *self)
 {
   if (self->is_required)
-    return !self->bus->is_closed && !has_running_successor (self);
+    return !self->bus->is_closed;
   return self->state < HW_HANDLER_DRAINING && self->phase == HW_PHASE_PRE &&
-         self->on_error == HW_ON_ERROR_DENY && !(self->is_named && has_running_successor (self));
+         self->on_error == HW_ON_ERROR_DENY;
+}
+
+gboolean
+hw_handler_must_stay (const HwHandler *self)
+{
+  return hw_handler_fails_closed (self) && !(self->is_named && has_running_successor (self));
 }
 
 /* Handlers are called in the order of their priority, then their name, then their registration. */

@@ -358,6 +358,8 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwUpstream, hw_upstream_unref)
 
 /* Whether a handler with @options takes the place of @self (decision 97). */
 gboolean hw_handler_is_replaced_by (const HwHandler *self, const HwHandlerOptions *options);
+/* Whether the events of @self must not pass unchecked. */
+gboolean hw_handler_fails_closed (const HwHandler *self);
 /* Whether @self has to stay registered in the state GONE, and so deny its events, if its connection
  * leaves now. */
 gboolean hw_handler_must_stay (const HwHandler *self);
