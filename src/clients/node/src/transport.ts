@@ -206,9 +206,11 @@ export class Exchange implements Poll, Connection {
     this.#unwatch();
     this.#attemptsLeft = 0;
     // Over TLS, Node.js may learn only after the answer that the request has been written, and does
-    // not return the socket to the agent before. A success shows that the server has all of it.
+    // not return the socket to the agent before. So a successful request gets a second to finish.
     const isDone = this.#answer?.readableEnded && (this.#answer.statusCode ?? 0) < 300;
     if (!isDone) this.#request.destroy();
+    else if (!this.#request.writableFinished)
+      setTimeout(() => this.#request.destroy(), 1000).unref();
   }
 }
 
