@@ -33,6 +33,7 @@ cluster_lib = static_library('headway-cluster', files(
     'pooler.c',
     'postgresql.c',
     'postgresql-connection.c',
+    'postgresql-look.c',
     'postgresql-queries.c',
     'query.c',
     'responder.c',

@@ -74,6 +74,16 @@ hw_cluster_find_member (HwCluster *self, const HwLog *log)
                                                                                      : NULL;
 }
 
+/* The database has the bus @name up to @last_id. */
+static inline void
+hw_cluster_hear (HwCluster *self, const char *name, guint64 last_id)
+{
+  HwMember *member = g_hash_table_lookup (self->machine.by_name, name);
+
+  if (member != NULL)
+    hw_member_hear (member, last_id);
+}
+
 /* --- postgresql-connection.c ------------------------------------------------------------------ */
 
 /* @cause: (nullable): NULL if the database is there. */
@@ -90,6 +100,12 @@ void hw_cluster_remove_gone (HwCluster *self);
  * again when no member, read, lookup or check of names is left. A machine without members connects
  * only for the names of cluster buses, and does not migrate the schema. */
 void hw_cluster_activate (HwCluster *self);
+
+/* --- postgresql-look.c ------------------------------------------------------------------------ */
+
+/* Returns: (transfer full). */
+HwQuery *hw_cluster_ask_look (HwCluster *self);
+void hw_cluster_take_look (HwCluster *self, const PGresult *result);
 
 /* --- postgresql-queries.c --------------------------------------------------------------------- */
 

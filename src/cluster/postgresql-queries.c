@@ -126,10 +126,7 @@ choose_query (HwCluster *self, HwMember **asker)
   if (query != NULL)
     return query;
   if (g_get_monotonic_time () >= get_look_us (self))
-    {
-      self->next_look_us = g_get_monotonic_time () + HW_CLUSTER_LOOK_US;
-      return hw_query_new (HW_QUERY_LOOK, NULL);
-    }
+    return hw_cluster_ask_look (self);
   if (g_get_monotonic_time () >= hw_lookups_get_due_us (&self->lookups))
     return hw_lookups_ask (&self->lookups);
   if (!self->has_exchanged)
@@ -185,15 +182,6 @@ hw_cluster_on_work (gpointer self)
 
 /* --- Answers ---------------------------------------------------------------------------------- */
 
-static void
-hear (HwCluster *self, const char *name, guint64 last_id)
-{
-  HwMember *member = g_hash_table_lookup (self->machine.by_name, name);
-
-  if (member != NULL)
-    hw_member_hear (member, last_id);
-}
-
 /* @text is for the mailbox, or is the name of a bus with its new last id. A name without an id
  * means that the member has to fetch the state of the bus anyway. */
 void
@@ -203,7 +191,7 @@ hw_cluster_on_notified (gpointer self, const char *text)
   const char *id = text + strlen (name);
 
   if (!hw_mailbox_hear (&((HwCluster *) self)->coordinator.mailbox, text))
-    hear (self, name, *id != '\0' ? g_ascii_strtoull (id, NULL, 10) : G_MAXUINT64);
+    hw_cluster_hear (self, name, *id != '\0' ? g_ascii_strtoull (id, NULL, 10) : G_MAXUINT64);
 }
 
 /* The reader gets the rows up to the first hole. */
@@ -269,74 +257,6 @@ take_search (HwCluster *self, const PGresult *result)
     g_clear_pointer (&read->keys, g_bytes_unref);
 }
 
-/* Updates the `conflict` of the local bus @name. @is_split: whether the cluster also has a bus of
- * that name. Returns: whether the name has to be checked again next time. */
-static gboolean
-update_conflict (HwCluster *self, const char *name, gboolean is_split)
-{
-  const HwBusEntry *entry = g_hash_table_lookup (self->machine.engine->entries, name);
-  HwLog *log;
-
-  if (entry == NULL)
-    return FALSE;
-  log = entry->bus->log;
-  if (entry->state != HW_BUS_ENTRY_OPEN || entry->bus->is_closing ||
-      hw_cluster_find_member (self, log) != NULL)
-    return TRUE;
-  if (is_split && g_strcmp0 (log->cluster.conflict, "cluster-bus") != 0)
-    g_warning ("bus \"%s\" is local to this machine, and shares nothing with the cluster bus of "
-               "that name; to join that, close it and create it with --storage=cluster",
-               log->name);
-  log->cluster.conflict = is_split ? "cluster-bus" : NULL;
-  return is_split;
-}
-
-/* Finds the local buses that have the name of a cluster bus. This runs whenever a local bus is
- * created, so it visits only `suspects` and the buses of the cluster, and not all local buses. */
-static void
-check_local_buses (HwCluster *self, const PGresult *result)
-{
-  g_autoptr (GHashTable) shared = g_hash_table_new (g_str_hash, g_str_equal);
-  GHashTableIter iter;
-  gpointer name;
-
-  self->must_check = FALSE;
-  for (HwAnswer at = { result, "bus" }; hw_answer_next (&at);)
-    {
-      g_hash_table_add (shared, (gpointer) at.text);
-      g_hash_table_add (self->suspects, g_strdup (at.text));
-    }
-  g_hash_table_iter_init (&iter, self->suspects);
-  while (g_hash_table_iter_next (&iter, &name, NULL))
-    if (!update_conflict (self, name, g_hash_table_contains (shared, name)))
-      g_hash_table_iter_remove (&iter);
-}
-
-static void
-take_look (HwCluster *self, const PGresult *result)
-{
-  HwAnswer schema = { result, "leads" };
-
-  check_local_buses (self, result);
-  for (HwAnswer at = { result, "bus" }; hw_answer_next (&at);)
-    {
-      const HwLeader *leader = hw_machine_find_leader (&self->machine, at.text);
-      /* keep-seconds may have advanced the first id without any new event. The database keeps the
-       * expired rows until the leader has learned of that and releases them, so make the leader
-       * fetch the state of the bus. */
-      gboolean is_stale =
-        leader != NULL && leader->term != NULL && leader->member->log->first_id < at.number;
-
-      hear (self, at.text, is_stale ? G_MAXUINT64 : at.id);
-    }
-  /* The schema of version 0.3 does not report its revision here, which is
-   * HW_SCHEMA_REVISION_JOBS. */
-  self->has_new_schema = self->machine.revision < HW_SCHEMA_REVISION && hw_answer_next (&schema) &&
-                         MAX (schema.id, HW_SCHEMA_REVISION_JOBS) > self->machine.revision;
-  if (hw_answer_has (result, "more"))
-    self->next_look_us = MIN (self->next_look_us, g_get_monotonic_time () + HW_CLUSTER_SWEEP_US);
-}
-
 void
 hw_cluster_on_answered (gpointer data, const PGresult *result, const GError *refusal)
 {
@@ -362,7 +282,7 @@ hw_cluster_on_answered (gpointer data, const PGresult *result, const GError *ref
   else if (kind == HW_QUERY_EXCHANGE)
     hw_coordinator_take_exchange (&self->coordinator, result);
   else if (kind == HW_QUERY_LOOK)
-    take_look (self, result);
+    hw_cluster_take_look (self, result);
   else if (kind == HW_QUERY_FIND_BUSES)
     hw_lookups_take_answer (&self->lookups, result, self->machine.by_name, took_us);
   else

@@ -134,7 +134,7 @@ static const struct
   [HW_QUERY_EXTEND] = { "extend", NULL },
   [HW_QUERY_CHANGE] = CALL ("change", "$1, $2, $3, $4, $5, $6, $7"),
   [HW_QUERY_READ] = { "read", read_rows },
-  [HW_QUERY_LOOK] = CALL ("look", ""),
+  [HW_QUERY_LOOK] = CALL ("look", "$1, $2"),
   [HW_QUERY_FIND_BUSES] = { "find_buses", find_buses },
   [HW_QUERY_BEGIN_SESSION] = { "begin_session",
                                "SELECT * FROM headway.begin_session ($1, $2, $3)" AND_CLOCK },
@@ -205,6 +205,8 @@ write_call (const HwSession *session, HwQueryKind kind)
     return g_strdup (claim_any_bus);
   if (kind == HW_QUERY_APPEND && session->revision < HW_SCHEMA_REVISION_TOPICS)
     return g_strdup (append_without_topics);
+  if (kind == HW_QUERY_LOOK && session->revision < HW_SCHEMA_REVISION_EXPIRY)
+    return g_strdup ("SELECT * FROM headway.look ()");
   if (kind == HW_QUERY_SEARCH && session->revision < HW_SCHEMA_REVISION_TOPICS)
     return NULL;
   return g_strdup (calls[kind].sql);
