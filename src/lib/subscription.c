@@ -70,7 +70,8 @@ struct _HeadwaySubscription
   HwValueTracker *values;             /* owned; NULL without the property `values` */
   gint64 lost;                        /* since the last event */
   gint64 begun_us;                    /* since 1970 */
-  gboolean is_late; /* headwayd was away at `begun_us`: older events are skipped */
+  gboolean is_late;       /* headwayd was away at `begun_us`: older events are skipped */
+  gboolean has_delivered; /* the application has got an event */
 
   HwFeed *feed;          /* owned; NULL between two feeds */
   gboolean is_evicted;   /* from this feed */
@@ -704,7 +705,7 @@ set_awaited (HeadwaySubscription *self, gboolean awaited)
 static void
 update_position (HeadwaySubscription *self)
 {
-  if (!self->cursor.is_set || self->cursor.is_held || self->is_late)
+  if (!self->cursor.is_set || self->cursor.is_held || (self->is_late && !self->has_delivered))
     return;
   self->position = g_realloc (self->position, HW_POSITION_SIZE);
   hw_read_cursor_print (&self->cursor, self->position);
@@ -1002,6 +1003,7 @@ take (HeadwaySubscription *self)
     {
       event->lost = self->lost;
       self->lost = 0;
+      self->has_delivered = TRUE;
       /* Where principals take turns, old events can follow a new one until the replay ends. */
       if (!hw_feed_options_are_routed (&self->options))
         self->is_late = FALSE;

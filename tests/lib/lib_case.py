@@ -6,6 +6,7 @@ import contextlib
 import json
 import os
 import re
+import select
 import socket
 import sys
 import textwrap
@@ -113,6 +114,7 @@ class Line:
         self.heartbeats = collections.Counter()  # by end
         self.answers_to_lose = 0
         self.answer_delay = 0  # seconds
+        self.connect_delay = 0  # seconds; a client that hangs up earlier has sent nothing
         self.pauses = 0  # answers with Retry-After
         self.passes_ends = True  # False: like a proxy that reads from its client only between requests
         self.takes = 0
@@ -133,6 +135,11 @@ class Line:
 
     def carry(self, source, target):
         with contextlib.suppress(OSError):
+            if self.connect_delay and source.family != socket.AF_UNIX:
+                hangup = select.poll()
+                hangup.register(source, select.POLLRDHUP)
+                if hangup.poll(self.connect_delay * 1000):
+                    raise ConnectionAbortedError
             while data := source.recv(1000):
                 if data.startswith(b"HTTP/") and self.answers_to_lose > 0:
                     self.answers_to_lose -= 1

@@ -537,7 +537,7 @@ class Programs(Case):
             """
             got = {}
             def on_event(events, event):
-                got[events].append(event.topic)
+                got[events].append(event.topic if events.position else 'no position')
                 if all('last' in topics for topics in got.values()): loop.quit()
             for options in {}, {'fair': True}, {'mode': 'routed'}:
                 events = Headway.Subscription(client=client, bus='b', **options)

@@ -295,34 +295,97 @@ class Workers(Case):
     def test_leaving_the_block_of_a_client_flushes_its_workers(self):
         program = self.work(
             """
-            import contextlib
+            from concurrent.futures import ThreadPoolExecutor
             jobs(3)
             def by_keywords(client, bus, group): return Headway.Worker(client=client, bus=bus, group=group)
-            for create, error in (by_keywords, None), (Headway.Worker.new, None), (by_keywords, SystemExit):
-                with contextlib.suppress(SystemExit), Headway.Client(uri=client.uri) as own:
+            def in_thread(*arguments):
+                with ThreadPoolExecutor() as pool: return pool.submit(by_keywords, *arguments).result()
+            for create in by_keywords, Headway.Worker.new, in_thread:
+                with Headway.Client(uri=client.uri) as own:
                     one = create(own, 'b', 'g')
                     one.next().ack()
-                    if error: raise error
                 print(*counts('done'))"""
         )
         self.assertEqual(self.output(program), ["1", "2", "3"])
 
-    def test_a_failure_of_that_flush_is_logged_once(self):
+    def test_that_flush_ends_while_another_thread_loops_over_the_worker(self):
         program = self.work(
             """
-            jobs(1)
-            with Headway.Client(uri=client.uri, retry_ms=0) as client:
-                job = (one := worker()).next()
-                print('taken'); input()
-                job.ack()
-            print('left')"""
+            import threading
+            def work():
+                for job in one: job.ack(); is_done.set()
+            for bus in (f'b{n}' for n in range(20)):
+                client.publish(bus, 't', 1)
+                with Headway.Client(uri=client.uri, retry_ms=3600000) as own:
+                    one, is_done = Headway.Worker(client=own, bus=bus, group='g'), threading.Event()
+                    (thread := threading.Thread(target=work)).start()
+                    is_done.wait()
+                thread.join()
+                print(client.describe_group(bus, 'g')['done'])"""
+        )
+        self.assertEqual(self.output(program), ["1"] * 20)
+
+    def leave_in_an_outage(self, retry_ms, last_statement, n_workers=1):
+        """Returns a program that leaves the block of a client with an unconfirmed acknowledgment in each worker."""
+        program = self.work(
+            f"""
+            jobs({n_workers})
+            try:
+                with Headway.Client(uri=client.uri, retry_ms={retry_ms}) as client:
+                    workers = [worker() for _ in range({n_workers})]
+                    taken = [one.next() for one in workers]
+                    print('taken'); input()
+                    for job in taken: job.ack()
+                    {last_statement}
+                    start = time.monotonic()
+                print(time.monotonic() - start)
+            except BaseException as error: print(type(error).__name__)"""
         )
         program.wait_lines(1)
         self.stop_daemon()
         self.proceed(program)
-        self.assertEqual((program.wait_exit(), program.out), (0, ["taken", "left"]))
-        (warning,) = [line for line in program.err if line and "Advice" not in line]
-        self.assertRegex(warning, 'group "g" .* may run again: headwayd did not answer in time')
+        return program
+
+    def read_warnings(self, program):
+        self.assertEqual(program.wait_exit(), 0)
+        return [line for line in program.err if line and "Advice" not in line]
+
+    def test_that_flush_has_one_deadline_and_logs_each_failure_once(self):
+        program = self.leave_in_an_outage(0, "pass", n_workers=20)
+        warnings = self.read_warnings(program)
+        self.assertEqual(len(warnings), 20)
+        for warning in warnings:
+            self.assertRegex(warning, 'group "g" .* may run again: headwayd did not answer in time')
+        self.assertLess(float(program.out[1]), 20)
+
+    def test_that_flush_skips_a_worker_that_has_given_up(self):
+        """The flush waits with time.sleep(), so it raises TypeError here if it does wait."""
+        program = self.leave_in_an_outage(0, "workers[0].close(); time.sleep = None")
+        self.assertEqual(len(self.read_warnings(program)), 1)
+        self.assertRegex(program.out[1], r"^\d")
+
+    def test_ctrl_c_interrupts_that_flush(self):
+        interrupt = "signal.signal(signal.SIGALRM, signal.default_int_handler); signal.alarm(1)"
+        program = self.leave_in_an_outage(3600000, interrupt)
+        self.assertEqual(len(self.read_warnings(program)), 1)
+        self.assertEqual(program.out[1], "KeyboardInterrupt")
+
+    def test_an_exception_skips_that_flush(self):
+        program = self.leave_in_an_outage(3600000, "raise KeyError")
+        self.assertEqual(len(self.read_warnings(program)), 1)
+        self.assertEqual(program.out[1], "KeyError")
+
+    def test_a_pause_returns_the_job_of_a_call_that_is_never_finished(self):
+        program = self.work(
+            """
+            jobs(1)
+            one, loop = worker(), GLib.MainLoop()
+            one.next_async(None, lambda *_: (one.pause(), loop.quit()))
+            loop.run()
+            one.flush()
+            print(*counts('in-flight', 'waiting'))"""
+        )
+        self.assertEqual(self.output(program), ["0 1"])
 
     def test_a_worker_waits_for_its_bus_and_ends_with_it(self):
         program = self.script(
@@ -399,7 +462,7 @@ class WorkersOverTcp(Case):
         line = self.open_line()
         program = self.script(
             f"""
-            client = Headway.Client(uri={line.uri!r}, retry_ms=60000)
+            client = Headway.Client(uri={line.uri!r})
             one = Headway.Worker(client=client, bus='b', group='g', lease_ms={lease_ms})
             with one.next() as job: print('taken'); input()
             one.flush()
@@ -419,10 +482,19 @@ class WorkersOverTcp(Case):
         self.proceed(program)
         self.assertEqual(self.output(program), ["taken", "False 1"])
 
-    @long
-    def test_slow_answers_to_extensions_do_not_hold_back_an_ack_for_good(self):
+    def test_slow_answers_to_extensions_do_not_hold_back_an_ack(self):
         line, program = self.hold_job(4000)
         line.answer_delay = 1.5
+        before = line.extensions
+        self.wait(lambda: line.extensions > before)
+        self.proceed(program)
+        self.assertEqual(self.output(program), ["taken", "False 1"])
+
+    @stretched
+    def test_a_lease_outlasts_connections_that_are_slow_to_open(self, factor):
+        line, program = self.hold_job(4000 * factor)
+        line.connect_delay = 1.2 * factor
+        line.cut()
         before = line.extensions
         self.wait(lambda: line.extensions >= before + 2)
         self.proceed(program)

@@ -34,10 +34,9 @@
 #define TCP_WAIT_MS 2000
 /* How long to wait for the answer to a take after it has been told to end. */
 #define TAKE_GRACE_US (2 * G_TIME_SPAN_SECOND)
-/* A TCP connection can die without notice, so an extension is given up early enough for this many
- * attempts to fit into a lease. The last of them has the usual timeout, because on a slow network
- * the extension would otherwise never succeed, and would hold back the outcomes behind it. */
-#define ATTEMPTS_PER_LEASE       4
+/* A TCP connection can die without notice, so an extension is given up after this part of a lease.
+ * The timeout doubles with each attempt, because the network may only be slow. */
+#define TIMEOUTS_PER_LEASE       8
 #define EXTENSION_TIMEOUT_MIN_MS 1000
 
 /* One call that acknowledges, nacks or extends the jobs of several receipts. */
@@ -48,7 +47,7 @@ typedef struct
   GVariant *options;   /* owned, nullable */
   GHashTable *values;  /* owned, nullable: receipt (borrowed) to its result or progress */
   gsize n_bytes;       /* of `values` */
-  guint n_attempts;    /* of an extension over TCP */
+  guint timeout_ms;    /* of the last attempt of an extension over TCP; otherwise 0 */
   /* Headwayd is older than 0.3 and has refused the call, so it is repeated without `values`. */
   gboolean is_plain;
 } Update;
@@ -629,15 +628,32 @@ create_values (const Update *update)
   return g_variant_builder_end (&map);
 }
 
+/* Whether @update is an extension that has failed, and whose jobs have all been settled since.
+ * Repeating it would only delay their outcomes. */
+static gboolean
+is_obsolete (HwLeases *self, const Update *update)
+{
+  if (update->timeout_ms == 0)
+    return FALSE;
+  for (guint i = 0; i < update->receipts->len; i++)
+    if (g_hash_table_contains (self->held, update->receipts->pdata[i]))
+      return FALSE;
+  return TRUE;
+}
+
 static void
 start_update (HwLeases *self)
 {
-  Update *update = g_queue_peek_head (&self->updates);
+  Update *update;
   HwOperationId operation;
   GVariant *request;
   HwCall *call;
 
-  if (update == NULL || self->update != NULL)
+  if (self->update != NULL)
+    return;
+  while ((update = g_queue_peek_head (&self->updates)) != NULL && is_obsolete (self, update))
+    free_update (g_queue_pop_head (&self->updates));
+  if (update == NULL)
     return;
   operation = update->action;
   request = hw_dict_add (update->options != NULL ? update->options : g_variant_new ("a{sv}", NULL),
@@ -654,10 +670,13 @@ start_update (HwLeases *self)
                            create_values (update));
   call = hw_method_operation (operation, self->options.bus, self->options.group, request);
   call->needs_newer = operation != update->action;
-  if (update->action == HW_OPERATION_EXTEND && is_over_tcp (self) &&
-      ++update->n_attempts < ATTEMPTS_PER_LEASE)
-    call->timeout_ms = CLAMP (self->options.lease_ms / ATTEMPTS_PER_LEASE, EXTENSION_TIMEOUT_MIN_MS,
-                              HW_CALL_TIMEOUT_MS);
+  if (update->action == HW_OPERATION_EXTEND && is_over_tcp (self))
+    {
+      guint wanted_ms = MAX (self->options.lease_ms / TIMEOUTS_PER_LEASE, 2 * update->timeout_ms);
+
+      update->timeout_ms = CLAMP (wanted_ms, EXTENSION_TIMEOUT_MIN_MS, HW_CALL_TIMEOUT_MS);
+      call->timeout_ms = update->timeout_ms;
+    }
   self->update = start_call (self, call, on_updated);
 }
 
@@ -978,6 +997,14 @@ hw_leases_check_flushed (HwLeases *self, gint64 start_us, GError **error)
       update_signal_hold (self);
     }
   return is_done;
+}
+
+gboolean
+hw_leases_has_given_up (HwLeases *self)
+{
+  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->lock);
+
+  return self->has_given_up;
 }
 
 /* Ends the worker and waits for its outcomes to be confirmed. A failure is logged, because there is

@@ -77,6 +77,8 @@ void hw_leases_settle (HwLeases *self, const char *receipt, GVariant *nack, cons
  * any jobs that it brings have to be released. Returns: TRUE if everything is confirmed, or if
  * waiting is pointless or has taken too long since @start_us; @error tells these cases apart. */
 gboolean hw_leases_check_flushed (HwLeases *self, gint64 start_us, GError **error);
+/* Whether a flush has failed, and no job has been settled since. */
+gboolean hw_leases_has_given_up (HwLeases *self);
 /* Returns the time at which hw_leases_check_flushed() gives up. */
 gint64 hw_leases_get_deadline (HwLeases *self, gint64 start_us);
 /* Stops taking jobs for good, and flushes. Jobs that the application holds keep

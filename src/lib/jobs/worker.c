@@ -54,6 +54,8 @@ struct _HeadwayWorker
   GTask *taker;     /* owned, nullable: of next_async() */
   GTask *answered;  /* weak, nullable: that task, from when its job is ready until next_finish() */
   GQueue flushes;   /* GTask (owned): of flush_async() */
+
+  gboolean is_pause_due; /* a pause has been skipped for the sake of `answered` */
 };
 
 /* The task data of `taker` and `flushes`. */
@@ -488,6 +490,27 @@ is_pending (GTask *task)
 }
 
 static void
+on_answer_dropped (gpointer data, GObject *task)
+{
+  HeadwayWorker *self = data;
+
+  self->answered = NULL;
+  if (self->is_pause_due)
+    headway_worker_pause (self);
+}
+
+/* @task: (nullable). It keeps the worker alive for on_answer_dropped(). */
+static void
+set_answered (HeadwayWorker *self, GTask *task)
+{
+  if (self->answered != NULL)
+    g_object_weak_unref (G_OBJECT (self->answered), on_answer_dropped, self);
+  self->answered = task;
+  if (task != NULL)
+    g_object_weak_ref (G_OBJECT (task), on_answer_dropped, self);
+}
+
+static void
 serve_flushes (HeadwayWorker *self)
 {
   for (GList *at = self->flushes.head; at != NULL;)
@@ -516,7 +539,7 @@ serve_taker (HeadwayWorker *self)
   if (is_cancelled (self->taker))
     headway_worker_pause (self);
   else if (has_job)
-    g_set_weak_pointer (&self->answered, self->taker);
+    set_answered (self, self->taker);
   if (has_job || is_cancelled (self->taker) || self->state == HEADWAY_STATE_CLOSED)
     complete (g_steal_pointer (&self->taker), NULL);
 }
@@ -567,6 +590,7 @@ ask_for_job (HeadwayWorker *self, GError **error)
     serve_taker (self);
   if (self->taker != NULL)
     return refuse_as_busy (error);
+  self->is_pause_due = FALSE;
   if (self->state == HEADWAY_STATE_IDLE)
     {
       g_autoptr (GVariant) group_options = collect_group_options (self);
@@ -699,7 +723,9 @@ headway_worker_next_async (HeadwayWorker *self,
  * @result: the result passed to the callback
  * @error: return location for an error
  *
- * Finishes [method@Headway.Worker.next_async].
+ * Finishes [method@Headway.Worker.next_async]. It fails with `HEADWAY_ERROR_BUSY` if another call
+ * was already waiting for a job, or has taken the job before this function was called. The worker
+ * can still be used after that error.
  *
  * Returns: (transfer full) (nullable): the job, or `NULL` without an error once the worker has
  *   ended
@@ -712,7 +738,7 @@ headway_worker_next_finish (HeadwayWorker *self, GAsyncResult *result, GError **
   g_return_val_if_fail (g_task_is_valid (result, self), NULL);
 
   if (result == (GAsyncResult *) self->answered)
-    g_clear_weak_pointer (&self->answered);
+    set_answered (self, NULL);
   if (is_running (self) && self->taker == NULL && self->flushes.length == 0)
     hw_pump_confine (self->pump);
   if (g_task_propagate_boolean (G_TASK (result), error))
@@ -770,8 +796,9 @@ headway_worker_next_within (HeadwayWorker *self, guint timeout_ms)
  *
  * Returns the rest of the current [property@Headway.Worker:batch] to the group. The worker takes
  * jobs again when it is asked for the next one. Python and GJS call this when a loop is left. It
- * has no effect while a call of [method@Headway.Worker.next_async] is neither finished nor
- * cancelled.
+ * has no effect while a call is waiting for a job. If the job of a
+ * [method@Headway.Worker.next_async] has arrived, it takes effect only when the result of that call
+ * is freed without being finished.
  *
  * Since: 0.2
  */
@@ -780,7 +807,10 @@ headway_worker_pause (HeadwayWorker *self)
 {
   g_return_if_fail (HEADWAY_IS_WORKER (self));
 
-  if (is_running (self) && !is_pending (self->taker) && !is_pending (self->answered))
+  if (!is_running (self) || is_pending (self->taker))
+    return;
+  self->is_pause_due = is_pending (self->answered);
+  if (!self->is_pause_due)
     hw_leases_set_wanted (self->leases, FALSE);
 }
 
@@ -800,6 +830,10 @@ headway_worker_pause (HeadwayWorker *self)
  * After a cancelled [method@Headway.Worker.next], it also waits until headwayd can hand this worker
  * no further job. Over TCP, that takes up to two seconds.
  *
+ * If @cancellable is already cancelled, the call sends the outcomes but does not wait. If they are
+ * still unconfirmed, the error is `G_IO_ERROR_CANCELLED`, or `HEADWAY_ERROR_UNAVAILABLE` if an
+ * earlier flush has given up on them.
+ *
  * Returns: `FALSE` if an outcome was not confirmed; that job may run again
  *
  * Since: 0.2
@@ -812,6 +846,9 @@ headway_worker_flush (HeadwayWorker *self, GCancellable *cancellable, GError **e
 
   g_return_val_if_fail (HEADWAY_IS_WORKER (self), FALSE);
 
+  if (g_cancellable_is_cancelled (cancellable) && is_running (self) &&
+      hw_leases_has_given_up (self->leases))
+    start_us = G_MININT64;
   while (!check_flushed (self, start_us, &failure) &&
          !g_cancellable_set_error_if_cancelled (cancellable, &failure))
     hw_pump_wait (self->pump, cancellable, hw_leases_get_deadline (self->leases, start_us));
@@ -913,7 +950,6 @@ headway_worker_finalize (GObject *object)
       hw_source_clear (&self->alarm);
     }
   g_clear_pointer (&self->pump, hw_pump_free);
-  g_clear_weak_pointer (&self->answered);
   g_clear_error (&self->error);
   g_strfreev (self->patterns);
   g_strfreev (self->types);

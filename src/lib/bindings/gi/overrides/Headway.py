@@ -37,6 +37,7 @@ _PROMPT_MS = 5
 _OWN_VALUES = 'priority', 'cron', 'time_zone'  # programs for version 0.4 are free to use these
 _REPEAT_SECONDS = 0.5  # in which a further stop signal is the same request
 _CAUSES_MAX = 16
+_FLUSH_MIN_MS = 3000  # as for the flush of a worker over TCP
 _CONVERTED_KEY = re.compile(r'[{,]"(-?[0-9][0-9.e+-]*|true|false|null)":')
 
 _Function = Callable[..., Any]
@@ -540,7 +541,6 @@ _send_event_now = _raising(_module.Publisher.send_event)
 class _ThreadState(threading.local):
     def __init__(self) -> None:
         self.publishers: weakref.WeakSet[Any] = weakref.WeakSet()
-        self.workers: weakref.WeakSet[Any] = weakref.WeakSet()
 
 
 _this_thread = _ThreadState()
@@ -617,9 +617,13 @@ def _send_event(self: Any, event: Any, cancellable: Any = None) -> Any:
 
 # --- Jobs -----------------------------------------------------------------------------------------------------------
 
+# By id, because a subclass need not be hashable, and because valuerefs() is safe while another thread adds a worker.
+_workers: 'weakref.WeakValueDictionary[int, Any]' = weakref.WeakValueDictionary()
+
+
 def _init_worker(self: Any, *arguments: Any, **keywords: Any) -> None:
     _init(self, *arguments, **keywords)
-    _this_thread.workers.add(self)
+    _workers[id(self)] = self
 
 
 def _to_variant(options: Any) -> Any:
@@ -807,27 +811,46 @@ async def _exit_publisher_async(self: Any, kind: Any, error: Any, traceback: Any
         await self.flush_async()
 
 
-def _flush_or_log(worker: Any) -> None:
-    """Another thread may be waiting in `worker` for the client to close, so this must not make an asynchronous call."""
+def _is_flushing(worker: Any, reason: Optional[str] = None) -> bool:
+    """Sends the outcomes of `worker` without waiting, and logs a failure, with `reason` in place of its message."""
+    cancellable = Gio.Cancellable()
+    cancellable.cancel()
     try:
-        _flush_worker(worker)
+        _flush_worker(worker, cancellable)
     except Error as error:
-        import logging  # slow to import
-        logging.getLogger('headway').warning('the outcomes of some jobs of group "%s" were not confirmed, so they may run again: %s',
-                                             worker.group, error.message)
+        if error.code != Error.UNAVAILABLE:  # an earlier flush has reported that
+            import logging  # slow to import
+            logging.getLogger('headway').warning('the outcomes of some jobs of group "%s" were not confirmed, so they may run again: %s',
+                                                 worker.group, reason or error.message)
+    except GLib.Error:
+        return True
+    return False
+
+
+def _wait_for_workers(client: Any) -> list[Any]:
+    """Returns the workers that were not flushed in time. It polls, because a flush that waits would use the main context of a
+    worker, in which another thread may be waiting for a job."""
+    workers = [worker for reference in _workers.valuerefs() if (worker := reference()) is not None and worker.client is client]
+    deadline, delay = time.monotonic() + max(client.retry_ms, _FLUSH_MIN_MS) / 1000, 0.001
+    while (workers := list(filter(_is_flushing, workers))) and time.monotonic() < deadline:
+        time.sleep(delay)
+        delay = min(2 * delay, 0.1)
+    return workers
 
 
 def _exit_client(self: Any, kind: Any, error: Any, traceback: Any) -> None:
     """Closing the client would discard what its workers and publishers have not sent yet."""
+    late: list[Any] = []
     try:
-        for worker in list(_this_thread.workers):
-            if worker.client is self:
-                _flush_or_log(worker)
+        if error is None:
+            late = _wait_for_workers(self)
         for publisher in list(_this_thread.publishers):
             if publisher.client is self:
                 _exit_publisher(publisher, kind, error, traceback)
     finally:
         self.close()
+        for worker in late:
+            _is_flushing(worker, 'headwayd did not answer in time')
 
 
 def _describe(error: BaseException) -> str:
