@@ -246,7 +246,7 @@ class WaitTest(JobsCase):
         searches = [self.enterContext(contextlib.closing(self.daemon.http())) for _ in range(10)]
         for search in searches:
             search.request(
-                "GET", "/bus/b/jobs?topic=none", headers={"Authorization": f"Bearer {token}"}
+                "GET", "/bus/b/jobs?topic=none.*", headers={"Authorization": f"Bearer {token}"}
             )
         self.assertEqual(self.states(30_000), ["waiting"])
         self.assertEqual(select.select([search.sock for search in searches], [], [], 0)[0], [])
