@@ -42,9 +42,13 @@ async function headway() {
   const { Client } = await import(`${load.package}/dist/index.js`);
   const client = new Client({ address, token: load.token });
   const shared = client.publisher('bench');
+  const publisherOf = (topic) => {
+    const bus = load.hasOwnBuses ? topic : 'bench';
+    if (load.hasOwnClients) return new Client({ address, token: load.token }).publisher(bus);
+    return load.hasOwnBuses ? client.publisher(bus) : shared;
+  };
   await produce((topic, tokens) => {
-    const publisher = load.hasOwnBuses ? client.publisher(topic) : shared;
-    return publisher.pipe(topic, tokens, { joinMs: load.joinMs });
+    return publisherOf(topic).pipe(topic, tokens, { joinMs: load.joinMs });
   });
 }
 
@@ -124,7 +128,8 @@ async function read() {
   let events = 0;
   const onEvent = (tokens) => {
     const atUs = nowUs() - startUs;
-    if (atUs < load.warmUs || atUs >= load.tokens * load.periodUs) return;
+    const timedUs = load.countsLateTokens ? tokens[0] : atUs;
+    if (timedUs < load.warmUs || timedUs >= load.tokens * load.periodUs) return;
     events++;
     for (const dueUs of tokens) delays.push(atUs - dueUs);
   };

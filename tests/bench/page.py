@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 import library_jobs
+import cluster_answers
 import node_jobs
 import python_jobs
 from contenders import REDIS_KINDS
@@ -341,6 +342,18 @@ SUMMARY = [
             [f"pgbench-{n}"],
         )
         for n, who in ((1, "1 publisher waiting"), (256, "256 publishers waiting"))
+    ),
+    *(
+        Figure(
+            f"{users} users who stream across two machines, a cluster bus each: {title}",
+            "cluster-answers",
+            number,
+            "ms",
+            f"own-{users}",
+            [f"shared-{users}"],
+        )
+        for users in cluster_answers.USERS
+        for number, title in (("p50_ms", "median delay"), ("p99_ms", "99th percentile"))
     ),
     Figure(
         "Cluster jobs, 4 Node.js workers, through the leader",

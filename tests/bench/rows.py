@@ -17,6 +17,7 @@ import calls
 import celery_jobs
 import commands
 import cluster
+import cluster_answers
 import cluster_jobs
 import crowd
 import durable
@@ -285,6 +286,8 @@ def cluster_rows():
     yield Row('cluster-stopped', 'a bus in memory, while the database is stopped by SIGSTOP',
               {mode: lambda scale, mode=mode: cluster.beside_a_database(scale, mode == 'stopped') for mode in ('well', 'stopped')}, (rate,),
               [Goal('Memory bus with PostgreSQL frozen vs. running', ratio(rate, 'stopped', 'well'), '>= 0.95')])
+    yield Row('cluster-answers', 'users who stream 30 events a second from one machine to another, on their own buses or a shared one',
+              cluster_answers.RUNS, ('p50_ms', 'p99_ms'))
 
 
 def cluster_job_rows():

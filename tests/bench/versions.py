@@ -34,6 +34,7 @@ LABELS = {
     "sd-bus": "sd-bus broadcast on dbus-broker {dbus-broker}",
     "redis-py": "redis-py {redis-py} on {broker}",
     "pgbench": "pgbench {PostgreSQL}",
+    "shared": "one shared bus",
     "pg-boss": "pg-boss {pg-boss}",
     "graphile-worker": "Graphile Worker {graphile-worker}",
     "bullmq-redis": "BullMQ {bullmq} on Redis {redis}",
