@@ -482,13 +482,16 @@ class WorkersOverTcp(Case):
         self.proceed(program)
         self.assertEqual(self.output(program), ["taken", "False 1"])
 
-    def test_slow_answers_to_extensions_do_not_hold_back_an_ack(self):
-        line, program = self.hold_job(4000)
+    @stretched
+    def test_slow_answers_to_extensions_do_not_hold_back_an_ack(self, _factor):
+        line, program = self.hold_job(8000)
         line.answer_delay = 1.5
         before = line.extensions
         self.wait(lambda: line.extensions > before)
         self.proceed(program)
         self.assertEqual(self.output(program), ["taken", "False 1"])
+        # The extension has timed out, and is not repeated for a job that is settled.
+        self.assertEqual(line.extensions, before + 1)
 
     @stretched
     def test_a_lease_outlasts_connections_that_are_slow_to_open(self, factor):

@@ -114,6 +114,21 @@ class Installed(rig.Case):
         program = self.node("trust", **variables)
         self.assertEqual((program.wait_exit(), program.out), (0, ["connection_failed", "1"]))
 
+    def test_a_success_before_the_end_of_the_body_does_not_keep_the_process(self):
+        self.start_daemon()
+        write(
+            f"{self.app}/early.js",
+            r"""import net from 'node:net';
+            import { Client } from 'headway-client';
+            const answer = 'HTTP/1.1 200 OK\r\nContent-Length: 8\r\n\r\n{"id":1}';
+            const serve = (peer) => peer.unref().once('data', () => peer.pause().write(answer));
+            net.createServer(serve).listen('early.sock').unref();
+            const client = new Client({ address: `http+unix:${process.cwd()}/early.sock` });
+            console.log(await client.publish('b', 't', 'x'.repeat(900000)));""",
+        )
+        program = self.node("early")
+        self.assertEqual((program.wait_exit(), program.out), (0, ["1"]))
+
     def test_publishers_keep_their_connections_over_https(self):
         token = self.start_with_tcp()
         # Without WebAssembly the client stays on node:https. The clock of idle connections is

@@ -96,7 +96,7 @@ hw_group_compare (const HwGroup *self,
         return HW_REFUSE (
           error, HW_ERROR_GROUP_EXISTS,
           "group \"%s\" already exists with %s \"%s\", not \"%s\"; %s, because a new group for the "
-          "same events runs all finished jobs again",
+          "same events runs all finished jobs again, or with from=now skips the unfinished ones",
           self->name, field->key, old_text = print_option (old), new_text = print_option (new),
           field->type == HW_FIELD_STRV
             ? "add a further group that has only the new topic or type"

@@ -797,8 +797,8 @@ headway_worker_next_within (HeadwayWorker *self, guint timeout_ms)
  * Returns the rest of the current [property@Headway.Worker:batch] to the group. The worker takes
  * jobs again when it is asked for the next one. Python and GJS call this when a loop is left. It
  * has no effect while a call is waiting for a job. If the job of a
- * [method@Headway.Worker.next_async] has arrived, it takes effect only when the result of that call
- * is freed without being finished.
+ * [method@Headway.Worker.next_async] has arrived, the pause takes effect only when the result of
+ * that call is freed without being finished.
  *
  * Since: 0.2
  */

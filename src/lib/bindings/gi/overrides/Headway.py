@@ -812,7 +812,8 @@ async def _exit_publisher_async(self: Any, kind: Any, error: Any, traceback: Any
 
 
 def _is_flushing(worker: Any, reason: Optional[str] = None) -> bool:
-    """Sends the outcomes of `worker` without waiting, and logs a failure, with `reason` in place of its message."""
+    """Sends the outcomes of `worker` without waiting, and logs a failure, with `reason` in place of its message.
+    Returns whether some are still unconfirmed."""
     cancellable = Gio.Cancellable()
     cancellable.cancel()
     try:
