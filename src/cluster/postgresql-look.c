@@ -1,14 +1,87 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* The periodic call of look(), which applies retention and tells of missed notifications. */
+/* The periodic call of look(), which reports the uses of buses, applies retention and expiry, and
+ * tells of missed notifications. */
 #include "config.h"
 
 #include "cluster/postgresql-private.h"
 
+/* Whether look() has to list the resting buses too, for the check of local names. A bus is awake
+ * for at least a minute, so a machine that calls look() regularly has seen each name before. */
+static gboolean
+needs_all_names (HwCluster *self)
+{
+  GHashTableIter iter;
+  gpointer name;
+
+  if (self->machine.has_new_local_bus || self->machine.looked_us == 0 ||
+      g_get_monotonic_time () - self->machine.looked_us > HW_CLUSTER_LOOK_US * 3 / 2)
+    return TRUE;
+  g_hash_table_iter_init (&iter, self->suspects);
+  while (g_hash_table_iter_next (&iter, &name, NULL))
+    {
+      const HwBusEntry *entry = g_hash_table_lookup (self->machine.engine->entries, name);
+
+      if (entry != NULL && entry->state == HW_BUS_ENTRY_OPEN &&
+          !hw_log_is_in_cluster (entry->bus->log))
+        return TRUE;
+    }
+  return FALSE;
+}
+
+/* Returns: (transfer full): the names of the buses with a use that the database does not know of,
+ * and of those that groups report to, which this machine need not have joined. */
+static GString *
+list_used (HwCluster *self)
+{
+  GString *names = g_string_new (NULL);
+
+  for (GList *at = self->machine.members.head; at != NULL; at = at->next)
+    {
+      HwMember *member = at->data;
+      HwBus *bus = member->log->bus;
+      HwGroup *const *groups;
+      guint n;
+
+      if (member->step == HW_MEMBER_GONE || bus == NULL)
+        continue;
+      member->reporting_us = bus->last_used_us;
+      if (hw_member_has_unreported_use (member))
+        g_string_append_printf (names, "%s ", member->log->name);
+      for (groups = hw_bus_get_groups (bus, &n); n > 0; n--)
+        if (hw_group_get_reporter (groups[n - 1]) != NULL)
+          g_string_append_printf (names, "%s ", hw_group_get_options (groups[n - 1])->report_to);
+    }
+  return names;
+}
+
 HwQuery *
 hw_cluster_ask_look (HwCluster *self)
 {
+  HwQuery *query = hw_query_new (HW_QUERY_LOOK, NULL);
+
   self->next_look_us = g_get_monotonic_time () + HW_CLUSTER_LOOK_US;
-  return hw_query_new (HW_QUERY_LOOK, NULL);
+  if (self->machine.revision < HW_SCHEMA_REVISION_EXPIRY)
+    return query;
+  hw_query_add_number (query, needs_all_names (self));
+  hw_query_add_string (query, list_used (self), FALSE);
+  self->machine.has_new_local_bus = FALSE;
+  self->machine.looked_us = 0;
+  return query;
+}
+
+/* The use of a bus whose row was locked is reported again next time. */
+static void
+confirm_uses (HwCluster *self, const PGresult *result)
+{
+  for (HwAnswer at = { result, "locked" }; hw_answer_next (&at);)
+    {
+      HwMember *member = g_hash_table_lookup (self->machine.by_name, at.text);
+
+      if (member != NULL)
+        member->reporting_us = member->reported_us;
+    }
+  for (GList *at = self->machine.members.head; at != NULL; at = at->next)
+    ((HwMember *) at->data)->reported_us = ((HwMember *) at->data)->reporting_us;
 }
 
 /* Updates the `conflict` of the local bus @name. @is_split: whether the cluster also has a bus of
@@ -59,6 +132,8 @@ hw_cluster_take_look (HwCluster *self, const PGresult *result)
 {
   HwAnswer schema = { result, "leads" };
 
+  self->machine.looked_us = g_get_monotonic_time ();
+  confirm_uses (self, result);
   check_local_buses (self, result);
   for (HwAnswer at = { result, "bus" }; hw_answer_next (&at);)
     {

@@ -9,7 +9,7 @@
 G_BEGIN_DECLS
 
 /* The current revision of the tables, and the first revision that supports each feature. */
-#define HW_SCHEMA_REVISION           10
+#define HW_SCHEMA_REVISION           11
 #define HW_SCHEMA_REVISION_EXPIRY    11
 #define HW_SCHEMA_REVISION_TOPICS    10
 #define HW_SCHEMA_REVISION_CALENDARS 9

@@ -120,7 +120,8 @@ hw_activity_note_use (HwBusEntry *entry, HwInstant now)
     entry->bus->last_used_us = MAX (entry->bus->last_used_us, now.monotonic_us);
 }
 
-/* Returns: the monotonic time at which the bus expires unless it is used; G_MAXINT64: never. */
+/* Returns: the monotonic time at which the bus expires unless it is used; G_MAXINT64: never. The
+ * database decides when a cluster bus expires. */
 static gint64
 get_expiry_us (const HwBusEntry *entry)
 {
@@ -171,7 +172,8 @@ note_report_targets (const HwBusEntry *source)
   guint n;
   HwGroup *const *groups = hw_bus_get_groups (source->bus, &n);
 
-  /* The groups of a cluster bus report only to cluster buses, which never expire. */
+  /* The groups of a cluster bus report only to cluster buses, and the cluster tells its database of
+   * those. */
   if (hw_log_is_in_cluster (source->bus->log))
     return;
   while (n-- > 0)
@@ -182,7 +184,8 @@ note_report_targets (const HwBusEntry *source)
       if (reporter == NULL)
         continue;
       target = g_hash_table_lookup (engine->entries, hw_group_get_options (groups[n])->report_to);
-      if (target == NULL || gets_reports (target) || get_expiry_us (target) == G_MAXINT64 ||
+      if (target == NULL || gets_reports (target) ||
+          (get_expiry_us (target) == G_MAXINT64 && target->bus->log->options.expire_seconds == 0) ||
           !may_report (engine, reporter, target->bus->log))
         continue;
       target->reported_until = engine->activity.round + 1;

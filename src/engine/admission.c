@@ -471,19 +471,6 @@ check_queue (const HwBusOptions *options, GError **error)
   return FALSE;
 }
 
-/* A cluster bus cannot expire, because no machine knows whether the other machines still use it. */
-static gboolean
-check_expiry (const HwBusOptions *options, GError **error)
-{
-  if (options->storage != HW_STORAGE_CLUSTER || options->expire_seconds == 0)
-    return TRUE;
-  g_set_error_literal (error, HW_ERROR, HW_ERROR_NOT_SUPPORTED,
-                       "a bus with storage \"cluster\" does not support the option "
-                       "\"expire-seconds\"; set it to 0, and limit the age of events with "
-                       "\"keep-seconds\"");
-  return FALSE;
-}
-
 gboolean
 hw_admission_check_cluster_reports (HwEngine *self,
                                     const HwCaller *caller,
@@ -632,7 +619,7 @@ hw_admission_check_new_bus (
   HwShare share = { "buses", "max-buses", self->limits.max_buses, hw_engine_count_buses (self) + 1,
                     1 };
 
-  if (!check_queue (options, error) || !check_expiry (options, error) ||
+  if (!check_queue (options, error) ||
       !check_keep_bytes (self, NULL, options, creator, may_all, error))
     return FALSE;
   share.own += hw_ledger_get (self->creators, creator & ~HW_CREATOR_WITHOUT_RIGHTS) +
@@ -683,8 +670,7 @@ hw_admission_check_change (
        i++)
     if (!check_move_of_group (self, groups[i], error))
       return FALSE;
-  if (!check_queue (options, error) || !check_expiry (options, error) ||
-      !hw_timed_check_move (bus->hooks.data, options, error))
+  if (!check_queue (options, error) || !hw_timed_check_move (bus->hooks.data, options, error))
     return FALSE;
   if (bus->change != NULL)
     {

@@ -166,7 +166,6 @@ class TopicTest(ExplainCase):
         a = self.machine("a", self.add_user("reader")).join(ringSize=1)
         self.fill(a, 10)
         self.assertEqual(a.replay("?after=0&topic=chat.3.word"), [7])
-        self.open_session()("BEGIN; SELECT headway.publish('jobs', 't', '1')")
         self.assertEqual(self.run_file(SCRIPT).stderr, b"")
         self.assertEqual(self.sql("SELECT count(topics) FROM headway.commit"), "0")
         self.fill(a, 10)

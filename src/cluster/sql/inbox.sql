@@ -248,11 +248,25 @@ BEGIN
   RETURN n < slice;
 END $$;
 
+-- The buses that have rows in the inbox, or had some at the last count. They may be resting.
+CREATE OR REPLACE FUNCTION headway.list_counted_buses() RETURNS SETOF headway.bus STABLE LANGUAGE plpgsql AS $$
+DECLARE
+  log bigint := 0;
+BEGIN
+  LOOP
+    log := least((SELECT bus FROM headway.inbox WHERE bus > log ORDER BY bus, role LIMIT 1),
+                 (SELECT bus FROM headway.inbox_count WHERE bus > log ORDER BY bus LIMIT 1),
+                 (SELECT bus FROM headway.full_inbox WHERE bus > log ORDER BY bus LIMIT 1));
+    EXIT WHEN log IS NULL;
+    RETURN QUERY SELECT * FROM (SELECT * FROM headway.bus WHERE number = log ORDER BY era DESC LIMIT 1) b WHERE NOT is_swept;
+  END LOOP;
+END $$;
+
 -- Answers with the counts of the open buses. One machine at a time goes on counting, for 50 ms. The
 -- roles take turns in random order, so that none with few rows has to wait for one with millions.
 CREATE OR REPLACE FUNCTION headway.count_inboxes() RETURNS SETOF headway.answer LANGUAGE plpgsql AS $$
 DECLARE
-  buses headway.bus[] := ARRAY(SELECT b FROM headway.list_buses() b WHERE state = 'open');
+  buses headway.bus[] := ARRAY(SELECT b FROM headway.list_counted_buses() b WHERE state = 'open');
   deadline timestamptz;
   b headway.bus;
   who text;
@@ -426,7 +440,7 @@ BEGIN
     RETURN FOUND;
   END IF;
   SELECT n.bus, role, n.total[4] - headway.option(b.options, 'keep-bytes') AS excess INTO c
-  FROM headway.list_buses() b JOIN headway.inbox_count n ON n.bus = b.number WHERE n.total[4] > headway.option(b.options, 'keep-bytes');
+  FROM headway.list_counted_buses() b JOIN headway.inbox_count n ON n.bus = b.number WHERE n.total[4] > headway.option(b.options, 'keep-bytes');
   IF NOT FOUND THEN
     RETURN false;
   END IF;

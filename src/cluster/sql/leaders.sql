@@ -366,7 +366,7 @@ BEGIN
   b.has_records := b.hold IS NULL AND EXISTS (SELECT FROM headway.record WHERE bus = log AND name <> '* floor' AND NOT is_deleted);
   IF b IS DISTINCT FROM former OR b.state = 'importing' THEN
     UPDATE headway.bus SET hold = b.hold, hold_total = b.hold_total, backlogs = b.backlogs,
-                           has_records = b.has_records, touched = now(), era = headway.era()
+                           has_records = b.has_records, touched = now(), era = headway.era(), alarm = NULL
     WHERE (number, era) >= (log, b.era) AND number <= log;
   END IF;
   IF reports <> '{}' THEN

@@ -17,7 +17,7 @@ CREATE OR REPLACE FUNCTION headway.describe(b headway.bus) RETURNS headway.answe
 $$;
 
 CREATE OR REPLACE FUNCTION headway.option(options text, name text) RETURNS bigint IMMUTABLE LANGUAGE sql AS $$
-  SELECT split_part(split_part(options, ' ' || name || '=', 2), ' ', 1)::bigint
+  SELECT nullif(split_part(split_part(options, ' ' || name || '=', 2), ' ', 1), '')::bigint
 $$;
 
 -- Whether the bus has when-full "refuse", which its options store as a number.
@@ -47,13 +47,14 @@ BEGIN
   RETURN log;
 END $$;
 
--- The open buses, and those that sweep() has still to finish.
+-- The open buses that are awake, and those that sweep() has still to finish.
 CREATE OR REPLACE FUNCTION headway.list_buses() RETURNS SETOF headway.bus STABLE LANGUAGE plpgsql AS $$
 BEGIN
   RETURN QUERY WITH RECURSIVE each(b) AS (
-    (SELECT o FROM headway.bus o WHERE NOT is_swept ORDER BY number DESC, era DESC LIMIT 1)
+    (SELECT o FROM headway.bus o WHERE NOT is_swept AND (alarm IS NULL OR state <> 'open') ORDER BY number DESC, era DESC LIMIT 1)
     UNION ALL
-    SELECT (SELECT o FROM headway.bus o WHERE NOT is_swept AND number < (b).number ORDER BY number DESC, era DESC LIMIT 1)
+    SELECT (SELECT o FROM headway.bus o WHERE NOT is_swept AND (alarm IS NULL OR state <> 'open')
+            AND number < (b).number ORDER BY number DESC, era DESC LIMIT 1)
     FROM each WHERE (b).number IS NOT NULL)
   SELECT (b).* FROM each WHERE (b).number IS NOT NULL;
 END $$;
@@ -238,7 +239,8 @@ END $$;
 
 -- Each function that locks a bus ends here, even if nothing has changed. Its commit then waits for
 -- the second server, which thereby has all that the answer tells. Only an append allows `extend`, so
--- that statement need not look at epoch and options.
+-- that statement need not look at epoch and options. This wakes a resting bus, but only an append counts
+-- as a use.
 CREATE OR REPLACE FUNCTION headway.save(b headway.bus, has_appended boolean = false)
 RETURNS headway.answer LANGUAGE plpgsql AS $$
 BEGIN
@@ -252,6 +254,7 @@ BEGIN
       holder = b.holder, touched = now(), era = headway.era(), hold = b.hold, hold_total = b.hold_total,
       leader = CASE b.state WHEN 'open' THEN b.leader END, term = CASE b.state WHEN 'open' THEN b.term END,
       sender = b.sender, sender_sequence = b.sender_sequence, sender_after = b.sender_after,
+      alarm = NULL, last_used = CASE WHEN NOT has_appended THEN b.last_used END,
       extend_max = CASE WHEN has_appended AND b.first <= b.last
                         THEN least(b.first_total, b.hold_total + headway.option(b.options, 'keep-bytes'))
                              + headway.option(b.options, 'keep-bytes') END
@@ -269,6 +272,8 @@ BEGIN
   b.start := b.last;
   b.leader := NULL;
   b.term := NULL;
+  -- The database may have lost uses along with the events.
+  b.last_used := NULL;
   PERFORM pg_notify('headway', b.name);
   RETURN b;
 END $$;
@@ -297,7 +302,8 @@ BEGIN
 END $$;
 
 -- A machine begins to use a bus. `purpose` is `create`, `import`, or `return` after a break. The
--- machine has used the ids up to `seen`; `seen_checksum` is that of its last row, or 0.
+-- machine has used the ids up to `seen`; `seen_checksum` is that of its last row, or 0. `wanted` has the
+-- options, and begins with the word `implicit` if they are only the defaults for a publish.
 CREATE OR REPLACE FUNCTION headway.enter(bus_name text, epoch text, sender_name text, step bigint, node text,
                               wanted text, purpose text,
                               start_id bigint, seen bigint, seen_checksum bigint, with_values boolean)
@@ -307,7 +313,9 @@ DECLARE
   b headway.bus;
   moved bigint;
   is_lost boolean;
+  is_implicit boolean := starts_with(wanted, 'implicit ');
 BEGIN
+  wanted := CASE WHEN is_implicit THEN substr(wanted, 10) ELSE wanted END;
   PERFORM headway.refuse_late(sender_name, step);
   PERFORM pg_advisory_xact_lock(hashtext('headway'), hashtext(bus_name));
   own := headway.find(bus_name, epoch);
@@ -329,6 +337,9 @@ BEGIN
     SELECT * INTO b FROM headway.bus WHERE number = own FOR UPDATE;
   ELSIF b.number IS NULL THEN
     IF purpose = 'create' THEN
+      -- A publish brings an expired bus back with its options, which its application will ask for again.
+      wanted := coalesce((SELECT (array_agg(CASE WHEN has_expired THEN options END ORDER BY last DESC, number DESC))[1]
+                          FROM headway.bus WHERE is_implicit AND name = bus_name), wanted);
       -- The option `origin` is kept only if no earlier bus of this name is known.
       SELECT greatest(seen, max(last)), CASE count(*) WHEN 0 THEN wanted ELSE split_part(wanted, ' origin=', 1) END
       INTO seen, wanted FROM headway.bus WHERE name = bus_name;
@@ -365,6 +376,8 @@ BEGIN
       SELECT FROM headway.commit WHERE bus = own AND last = seen AND checksum = seen_checksum))));
   IF purpose = 'return' AND b.state = 'open' AND is_lost THEN
     b := headway.begin_epoch(b, seen);
+  ELSIF purpose = 'create' THEN
+    b.last_used := NULL;
   END IF;
   RETURN NEXT headway.save(b);
   RETURN QUERY SELECT * FROM headway.describe_leader(b);
@@ -540,6 +553,7 @@ BEGIN
   END IF;
   b.state := new_state;
   b.holder := node;
+  b.last_used := NULL;
   b.options := CASE new_state WHEN 'open' THEN wanted ELSE b.options END;
   PERFORM pg_notify('headway', bus_name);
   RETURN NEXT headway.save(b);
@@ -572,7 +586,8 @@ BEGIN
       RETURN false;
     END IF;
   END LOOP;
-  FOR b IN SELECT * FROM headway.list_buses() LOOP
+  -- Closed buses come first, because the open ones could use up the time of every call.
+  FOR b IN SELECT * FROM headway.list_buses() ORDER BY state = 'open' LOOP
     done := 0;
     LOOP
       WITH deleted AS (DELETE FROM headway.commit WHERE ctid = ANY (ARRAY(
@@ -608,30 +623,169 @@ BEGIN
   RETURN true;
 END $$;
 
--- Each machine calls this every 30 s, in case it has missed a notification: `text` is the name of a
--- bus. The machine that gets the lock also deletes all that has expired.
-CREATE OR REPLACE FUNCTION headway.look() RETURNS SETOF headway.answer LANGUAGE plpgsql AS $$
+-- Returns when keep-seconds next removes an event, or NULL.
+CREATE OR REPLACE FUNCTION headway.retention_time(b headway.bus) RETURNS timestamptz STABLE LANGUAGE sql AS $$
+  SELECT CASE WHEN (b).first <= (b).last
+              THEN to_timestamp((b).first_time / 1e6 + nullif(headway.option((b).options, 'keep-seconds'), 0)) END
+$$;
+
+-- The clock for expire-seconds. It stops two minutes after the last look(), because nobody can use a bus
+-- while the database or all machines are down.
+CREATE OR REPLACE FUNCTION headway.expiry_clock() RETURNS timestamptz STABLE LANGUAGE sql AS $$
+  SELECT least(now(), looked + interval '2 min') - outages FROM headway.expiry
+$$;
+
+-- A use is not recorded if `last_used` is more recent than this, so that a bus with a subscriber is seldom
+-- written. NULL: the bus never expires.
+CREATE OR REPLACE FUNCTION headway.use_precision(options text) RETURNS interval IMMUTABLE LANGUAGE sql AS $$
+  SELECT nullif(least(coalesce(headway.option(options, 'expire-seconds'), 0), 57600), 0) * interval '1 s' / 16
+$$;
+
+-- Returns when the bus expires by expiry_clock(), or NULL. It may be late but never early, so this adds
+-- the time for which a use can go unrecorded: use_precision(), and three minutes, which cover the interval
+-- of look() and an outage that is too short to stop the clock. A headwayd before 0.10 reports no uses, so
+-- its look() at the time `older` counts as a use of all buses.
+CREATE OR REPLACE FUNCTION headway.expiry_time(b headway.bus, older timestamptz) RETURNS timestamptz STABLE LANGUAGE sql AS $$
+  SELECT greatest((b).last_used, older) + headway.option((b).options, 'expire-seconds') * interval '1 s'
+         + headway.use_precision((b).options) + interval '3 min'
+$$;
+
+-- Records a use of the buses in `names`, and answers with those that were locked. It waits for no lock,
+-- because all buses of the machine would wait with it. The alarm stays; review() then sets a later one.
+CREATE OR REPLACE FUNCTION headway.note_uses(names text[]) RETURNS SETOF headway.answer LANGUAGE plpgsql AS $$
 DECLARE
-  b headway.bus;
+  clock timestamptz := headway.expiry_clock();
+  o record;
 BEGIN
-  IF pg_try_advisory_xact_lock(hashtext('headway')) THEN
-    DELETE FROM headway.sender WHERE touched < now() - interval '1 day';
+  FOR o IN SELECT b.* FROM unnest(names) w, LATERAL (
+             SELECT ctid, name, last_used, options FROM headway.bus WHERE name = w AND state = 'open' ORDER BY era DESC LIMIT 1) b
+           WHERE last_used < clock - headway.use_precision(options) LOOP
+    UPDATE headway.bus SET last_used = clock WHERE ctid = (SELECT ctid FROM headway.bus WHERE ctid = o.ctid FOR UPDATE SKIP LOCKED);
+    IF NOT FOUND THEN
+      RETURN NEXT headway.say('locked', 0, 0, o.name);
+    END IF;
+  END LOOP;
+END $$;
+
+-- Closes the buses that have expired, unless it is before `paused_until`. Lets the others rest if they need no
+-- leader and have not changed for a minute, in which each machine has seen their last id in look(). sweep()
+-- must have finished first, because it does not visit resting buses. Returns false if work may be left.
+CREATE OR REPLACE FUNCTION headway.review(paused_until timestamptz) RETURNS boolean LANGUAGE plpgsql AS $$
+DECLARE
+  clock timestamptz := headway.expiry_clock();
+  older timestamptz := (SELECT looked FROM headway.older_look);
+  room int := 256;
+  seen headway.bus;
+  b headway.bus;
+  may_rest boolean;
+  is_overdue boolean;
+BEGIN
+  paused_until := greatest(paused_until, older + interval '10 min' + (now() - clock));
+  FOR seen IN SELECT * FROM headway.list_buses() WHERE state = 'open' LOOP
+    may_rest := seen.hold IS NULL AND NOT seen.has_records AND seen.era < headway.era() - 8 * 60;
+    is_overdue := seen.last_used IS NOT NULL AND headway.expiry_time(seen, older) <= clock AND paused_until <= now();
+    -- A bus that is being appended to is left alone. One that stays awake for another reason, such as its
+    -- retention, needs the time of its last use now.
+    CONTINUE WHEN (may_rest OR is_overdue OR (seen.last_used IS NULL AND headway.use_precision(seen.options) IS NOT NULL
+                                              AND (seen.extend_max IS NULL OR seen.era < headway.era() - 8 * 60))) IS NOT TRUE;
+    SELECT * INTO b FROM headway.bus WHERE number BETWEEN seen.number AND seen.number AND era = seen.era
+    ORDER BY number FOR UPDATE SKIP LOCKED;
+    CONTINUE WHEN b IS DISTINCT FROM seen;
+    -- In a queue without a group, each event is a job that waits for the first group.
+    IF is_overdue AND NOT (headway.has_jobs(b) OR (headway.refuses(b.options) AND b.first <= b.last)) THEN
+      -- Any other close takes an id for the event session_closed, and positions, enter() and sweep() rely on
+      -- that. So this one takes an id too, whose event is gone at once with all the others.
+      UPDATE headway.bus SET state = 'closed', has_expired = true, last = last + 1, first = last + 2, first_total = total,
+        hold = NULL, backlogs = NULL, leader = NULL, term = NULL, extend_max = NULL, touched = now(), era = headway.era()
+      WHERE (number, era) >= (b.number, b.era) AND number <= b.number;
+      PERFORM pg_notify('headway', b.name);
+    ELSE
+      IF is_overdue OR b.last_used IS NULL THEN
+        b.last_used := clock;
+      END IF;
+      IF may_rest THEN
+        b.alarm := least(headway.retention_time(b), 'infinity', CASE WHEN headway.use_precision(b.options) IS NOT NULL
+                         THEN greatest(headway.expiry_time(b, older) + (now() - clock), paused_until) END);
+      END IF;
+      -- `extend` would neither wake the bus nor count as a use, so the next append has to be a whole one.
+      UPDATE headway.bus SET last_used = b.last_used, alarm = b.alarm, extend_max = NULL
+      WHERE (number, era) >= (b.number, b.era) AND number <= b.number;
+    END IF;
+    room := room - 1;
+    EXIT WHEN room = 0;
+  END LOOP;
+  RETURN room > 0;
+END $$;
+
+-- Each machine calls this every 30 s, in case it has missed a notification: `text` is the name of a
+-- bus. Resting buses are listed only for a machine that has to check the names of its local buses.
+-- `used` has the buses that the machine has used since its last call, separated by blanks; NULL means
+-- that it cannot tell. The machine that gets the lock also deletes all that has expired.
+CREATE OR REPLACE FUNCTION headway.look(lists_resting boolean, used text) RETURNS SETOF headway.answer LANGUAGE plpgsql AS $$
+DECLARE
+  has_lock boolean := pg_try_advisory_xact_lock(hashtext('headway'));
+  e headway.expiry;
+  b headway.bus;
+  woken int;
+  is_done boolean;
+BEGIN
+  IF has_lock THEN
+    SELECT * INTO STRICT e FROM headway.expiry;
+    -- After an outage, machines and their clients get ten minutes to come back. The sum is kept in seconds,
+    -- because the length of a day depends on the time zone.
+    IF e.looked < now() - interval '2 min' THEN
+      e.outages := e.outages + (extract(epoch FROM now() - e.looked) - 120) * interval '1 s';
+      e.paused_until := now() + interval '10 min';
+    END IF;
+    -- This reads the rows of all buses, so it runs only once an hour.
+    IF date_trunc('hour', e.looked) <> date_trunc('hour', now()) THEN
+      DELETE FROM headway.sender WHERE touched < now() - interval '1 day';
+    END IF;
     -- Other machines have a minute to read a closed bus to its end.
     UPDATE headway.bus SET state = 'closed', first = last + 1, hold = NULL, backlogs = NULL
     WHERE number = ANY (ARRAY(SELECT number FROM headway.list_buses() WHERE state IN ('closed', 'importing')))
       AND state IN ('closed', 'importing') AND touched < now() - interval '1 min'
       AND (state, first, hold) IS DISTINCT FROM ('closed', last + 1, NULL);
-    IF NOT headway.sweep() THEN
-      RETURN NEXT headway.say('more', 0, 0);
-    END IF;
-    FOR b IN SELECT * FROM headway.list_buses() WHERE state = 'open' AND first <= last
-             AND headway.option(options, 'keep-seconds') > 0 LOOP
+  END IF;
+  RETURN QUERY SELECT * FROM headway.note_uses(string_to_array(used, ' '));
+  IF has_lock THEN
+    UPDATE headway.bus SET alarm = NULL WHERE ctid = ANY (ARRAY(
+      SELECT ctid FROM headway.bus WHERE alarm <= now() AND state = 'open' ORDER BY alarm LIMIT 256 FOR UPDATE SKIP LOCKED));
+    GET DIAGNOSTICS woken = ROW_COUNT;
+    is_done := headway.sweep();
+    FOR b IN SELECT * FROM headway.list_buses() o WHERE state = 'open' AND headway.retention_time(o) <= now() LOOP
       SELECT * INTO b FROM headway.bus WHERE (number, era) >= (b.number, b.era) AND number <= b.number
         AND state = 'open' FOR UPDATE SKIP LOCKED;
       PERFORM headway.save(b) WHERE FOUND;
     END LOOP;
+    IF is_done THEN
+      is_done := headway.review(greatest(e.paused_until, CASE WHEN used IS NULL THEN now() + interval '10 min' END));
+    END IF;
+    IF NOT is_done OR woken = 256 THEN
+      RETURN NEXT headway.say('more', 0, 0);
+    END IF;
+  END IF;
+  -- If only the times below are written, the machine need not wait for a standby.
+  IF pg_current_xact_id_if_assigned() IS NULL THEN
+    PERFORM set_config('synchronous_commit', 'off', true);
+  END IF;
+  IF has_lock THEN
+    UPDATE headway.expiry SET looked = now(), outages = e.outages, paused_until = e.paused_until;
+  END IF;
+  IF used IS NULL THEN
+    UPDATE headway.older_look SET looked = headway.expiry_clock() WHERE ctid = (SELECT ctid FROM headway.older_look FOR UPDATE SKIP LOCKED);
   END IF;
   RETURN NEXT headway.say('leads', (SELECT tables FROM headway.revision), 0);
   RETURN QUERY SELECT a.* FROM headway.list_buses() o, headway.say('bus', o.last, o.first, o.name) a
                WHERE o.state = 'open';
+  IF lists_resting THEN
+    RETURN QUERY SELECT a.* FROM headway.bus o, headway.say('bus', o.last, o.first, o.name) a
+                 WHERE o.alarm IS NOT NULL AND o.state = 'open' ORDER BY o.alarm;
+  END IF;
+END $$;
+
+-- For versions before 0.10.
+CREATE OR REPLACE FUNCTION headway.look() RETURNS SETOF headway.answer LANGUAGE plpgsql AS $$
+BEGIN
+  RETURN QUERY SELECT * FROM headway.look(true, NULL);
 END $$;

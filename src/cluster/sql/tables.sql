@@ -46,7 +46,7 @@ BEGIN
   IF to_regclass('headway.revision') IS NOT NULL THEN
     SELECT tables, functions INTO STRICT step, functions_found FROM headway.revision;
   END IF;
-  IF step > 10 OR functions_found > 9 THEN
+  IF step > 11 OR functions_found > 9 THEN
     RAISE 'the schema headway was created by a newer Headway';
   END IF;
 
@@ -127,6 +127,7 @@ BEGIN
     --   repeated   id it got before   place of the batch in the append
     --   reused     the same           place of the batch in the append
     --   more                                       look() has left expired rows
+    --   locked                                     name of a bus whose use look() could not record
     --   record                                     name; `envelopes` has the text
     --   leads      revision.tables                 from look(); a schema without this kind has no leaders
     --   full                                       append() has reached twice keep-bytes
@@ -204,7 +205,7 @@ BEGIN
     added := ARRAY['session', 'mail', 'record', 'held', 'inbox', 'full_inbox', 'permission'];
   END IF;
 
-  IF step < 10 THEN
+  IF step < 11 THEN
     IF NOT pg_has_role((SELECT relowner FROM pg_class WHERE oid = 'headway.bus'::regclass), 'USAGE') THEN
       RAISE insufficient_privilege USING MESSAGE = 'must be owner of table bus';
     END IF;
@@ -217,7 +218,7 @@ BEGIN
         IF step < 8 THEN
           LOCK headway.session, headway.mail, headway.bus, headway.inbox, headway.sender, headway.record;
         END IF;
-        LOCK headway.commit;
+        LOCK headway.bus, headway.commit;
         IF step < 9 THEN
           LOCK headway.inbox;
         END IF;
@@ -289,6 +290,29 @@ BEGIN
     ALTER TABLE headway.commit ADD topics bytea, ALTER topics SET STORAGE EXTERNAL;
   END IF;
 
+  IF step < 11 THEN
+    -- An open bus without jobs *rests* once it has not changed for a minute: no periodic query visits it
+    -- until its alarm, or until save() wakes it. See review(), which also closes the buses that expire.
+    ALTER TABLE headway.bus
+      ADD alarm timestamptz,     -- NULL: the bus is awake
+      ADD last_used timestamptz, -- by expiry_clock(); NULL: just now, and review() fills in the time
+      ADD has_expired boolean NOT NULL DEFAULT false;
+    DROP INDEX headway.bus_number_era_idx;
+    CREATE INDEX ON headway.bus (number, era) WHERE NOT is_swept AND (alarm IS NULL OR state <> 'open');
+    CREATE INDEX ON headway.bus (alarm) WHERE alarm IS NOT NULL AND state = 'open';
+
+    -- One row: the time of the last look(), the sum of the outages that expiry_clock() leaves out, and
+    -- the time before which nothing expires.
+    CREATE TABLE headway.expiry AS SELECT now() AS looked, interval '0' AS outages,
+      now() + CASE step WHEN 0 THEN interval '0' ELSE interval '10 min' END AS paused_until;
+    -- One row: the last look() of a headwayd before 0.10, by expiry_clock(). It has a table of its own, so
+    -- that such a machine never waits for the look() of another one.
+    CREATE TABLE headway.older_look AS SELECT timestamptz '-infinity' AS looked;
+    ALTER TABLE headway.expiry REPLICA IDENTITY FULL;
+    ALTER TABLE headway.older_look REPLICA IDENTITY FULL;
+    added := added || ARRAY['expiry', 'older_look'];
+  END IF;
+
   -- Whoever may use the table of buses may use the new ones, except for the permissions.
   FOR granted IN SELECT name, privilege_type, CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END AS role
                  FROM unnest(added) name, pg_class, aclexplode(relacl) WHERE oid = 'headway.bus'::regclass AND name <> 'permission' LOOP
@@ -299,5 +323,5 @@ BEGIN
     EXECUTE format('ALTER TABLE headway.%I OWNER TO %s', granted.name, granted.role);
   END LOOP;
 
-  UPDATE headway.revision SET tables = 10, functions = 9;
+  UPDATE headway.revision SET tables = 11, functions = 9;
 END $steps$;
