@@ -3,6 +3,7 @@
 import os
 
 import harness
+import servers
 from browser import SITE_NAME
 from site_case import BROWSER_MODULE, ROOT, SiteCase, changed, example
 
@@ -13,7 +14,37 @@ def commands(part, changes=None):
     return example("sh", part, changes, "streaming.md")
 
 
-class ChatCase(SiteCase):
+class TwoMachines:
+    """Gives a SiteCase the cluster of the manual, with the queues and the tokens of the chat."""
+
+    def start_machines(self, settings=None):
+        """Returns the port of their load balancer. The first machine leads the queues.
+
+        `settings` has changes to the configuration of the manual. Commands go to the second machine.
+        """
+        self.database = self.enterContext(servers.Servers())
+        self.shell("umask 077; head -c 32 /dev/urandom | base64 > ticket-key")
+        settings = {"[headway]\n": "", "/etc/headway": self.folder, **(settings or {})}
+        text = f"cluster={self.database.address()}\nhttp-host-names={SITE_NAME},127.0.0.1\n"
+        text += example("ini", "storage = cluster", settings, "streaming.md")
+        for name in "worker", "web":
+            secret, declaration = self.shell(f"headway token generate {name}").split("\n", 1)
+            self.write(f"{name}.token", secret)
+            text += f"{declaration}\n"
+        self.machines = [self.daemon(f"cluster-node={name}\n{text}") for name in "ab"]
+        for machine in self.machines:
+            self.environment = dict(machine.environment, PATH=self.environment["PATH"])
+            self.create_buses()
+        balancer = harness.free_port()
+        self.serve_balancer(balancer, *(machine.port for machine in self.machines))
+        return balancer
+
+    def create_buses(self):
+        """Runs on each machine of a cluster."""
+        self.shell(commands("group create").partition("umask")[0])
+
+
+class ChatCase(TwoMachines, SiteCase):
     """A subclass names the interpreter of the back end in `language`."""
 
     settings = {}  # those of headwayd that differ from the defaults
@@ -30,6 +61,9 @@ class ChatCase(SiteCase):
     def start_chat(self, changes=None):
         self.shell(commands("group create"))
         self.start_site(self.headwayd.port, changes)
+
+    def start_cluster(self, changes=None, settings=None):
+        self.start_site(self.start_machines(settings), changes)
 
     def start_site(self, port, changes=None):
         self.port, app = harness.free_port(), harness.free_port()

@@ -22,6 +22,14 @@ async def read_status(reader):
     return int((await reader.readuntil(b"\r\n\r\n"))[9:12])
 
 
+async def read_lines(reader):
+    """Yields the lines of whole events, because a killed headwayd can leave the last one cut off."""
+    with contextlib.suppress(asyncio.IncompleteReadError):
+        while True:
+            for line in (await reader.readuntil(b"\n\n")).splitlines():
+                yield line
+
+
 class Site:
     """The requests of the page, without a browser."""
 
@@ -53,22 +61,25 @@ class Site:
         query = f"ticket={ticket}&after={answer['after']}"
         return self.send(f"GET /bus/{answer['bus']}/events?{query}", user)
 
-    async def read(self, user, answer, reconnects=False):
+    async def read(self, user, answer, reconnects=False, on_words=None):
         """Returns the words of an answer, or says what is wrong with it.
 
         With `reconnects`, it resumes a stream that a restart of headwayd has ended.
+        It calls `on_words` whenever a part of the answer arrives.
         """
         ticket = await self.call(user, "ticket", answer["topic"])
         words, position = [], answer["after"]
         while True:
             reader, writer, status = await self.open(user, answer | {"after": position}, ticket)
             with contextlib.closing(writer):
-                async for line in reader:
+                async for line in read_lines(reader):
                     event = json.loads(line[5:]) if line.startswith(b"data:") else {"type": None}
                     if line.startswith(b"id:"):
                         position = line[3:].strip().decode()
                     elif event["type"] == "message":
                         words += event["data"].split()
+                        if on_words:
+                            on_words()
                     elif event["type"] == "job_done":
                         return words
                     elif event["type"] == "job_failed":

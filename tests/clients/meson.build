@@ -53,7 +53,7 @@ foreach client : ['browser-module', 'browser-tabs', 'chromium', 'docs-busy-site'
     depends: [command_files, daemon_files],
     protocol: 'tap',
     suite: 'long',
-    timeout: client == 'docs-busy-site' ? 1800 : 600,
+    timeout: client in ['docs-busy-site', 'docs-flood'] ? 1800 : 600,
     # The frames of the page are counted on a quiet machine, and the busy site needs two cores.
     kwargs: client in ['docs-busy-site', 'page'] ? alone : {},
   )

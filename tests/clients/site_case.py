@@ -60,7 +60,8 @@ class SiteCase(BrowserCase):
         folders = "".join(f"{kind}_temp_path temp;" for kind in kinds)
         self.write(
             f"{port}.conf",
-            "daemon off; master_process off; pid pid; error_log error.log; events {} "
+            "daemon off; master_process off; pid pid; error_log error.log; "
+            "events { worker_connections 4096; } "
             f"http {{ access_log error.log; {folders} {server} }}",
         )
         options = "-p", self.folder, "-c", f"{port}.conf", "-e", "stderr"

@@ -11,8 +11,11 @@ import os
 import signal
 
 import harness
+import servers
+from chat_case import commands
 from chat_visitors import Site, VisitorCase, for_each, read_status
-from support import IS_LONG, long, require
+from site_case import example
+from support import IS_LONG, long, needs, require
 
 # all users, those that ask during each flood, and the flooder's streams and questions
 USERS, ACTIVE, STREAMS, QUESTIONS = (500, 50, 7500, 3000) if IS_LONG else (20, 5, 200, 200)
@@ -27,16 +30,28 @@ COOKIES = [
     f"my-chat_user={FLOODER}",
     f"CHAT_USER=other; chat_user={FLOODER}",
 ]
+ALL_FLOODS = [
+    "small events",
+    "large events",
+    "questions",
+    "streams",
+    "long polls",
+    "abandoned requests",
+]
+KEEP_BYTES = 32 << 20
 
 
 class Flood:
+    def read(self, when, user, answer):
+        return self.site.read(user, answer)
+
     def command(self, name):
         """The back end gets the usual limit of open files, not that of this test."""
         return "prlimit", "--nofile=1024:", *super().command(name)
 
     async def judge(self, when, user, answer):
         try:
-            found = await asyncio.wait_for(self.site.read(user, answer), 2 * harness.PATIENCE)
+            found = await asyncio.wait_for(self.read(when, user, answer), 2 * harness.PATIENCE)
         except asyncio.TimeoutError:
             found = "late"
         if found != [str(number + 1) for number in range(int(answer["question"]))]:
@@ -172,14 +187,18 @@ class Flood:
 
     def flood(self, names, changes=None):
         self.start_chat(changes)
+        return self.visit(self.run_floods(names))
+
+    def visit(self, visits):
         self.site, self.faults = Site(self.port), collections.Counter()
-        asyncio.run(self.run_floods(names))
+        asyncio.run(visits)
         return dict(self.faults)
 
+
+class OnOneMachine(Flood):
     @long(also_small=True)
     def test_all_others_get_their_answers_live_and_after_a_reload(self):
-        floods = "small events", "large events", "questions", "streams"
-        self.assertEqual(self.flood([*floods, "long polls", "abandoned requests"]), {})
+        self.assertEqual(self.flood(ALL_FLOODS), {})
 
     @long
     def test_one_bus_for_all_loses_their_answers(self):
@@ -189,12 +208,99 @@ class Flood:
         self.assertGreaterEqual(faults.get(("after a reload", "lost"), 0), USERS, faults)
 
 
-class NodeTest(Flood, VisitorCase):
+class OnCluster(Flood):
+    """The machine that leads the queues is killed while answers are being read."""
+
+    time_of_kill = "large events"
+
+    def kill_leader(self):
+        if self.machines[0].process.returncode is None:
+            self.machines[0].end(signal.SIGKILL)
+
+    def read(self, when, user, answer):
+        on_words = self.kill_leader if when == self.time_of_kill else None
+        return self.site.read(user, answer, reconnects=True, on_words=on_words)
+
+    def converse(self, when, users, count):
+        # These answers take two seconds, so that they go on after their first words have arrived.
+        return super().converse(when, users, 100 if when == self.time_of_kill else count)
+
+    def visit(self, visits):
+        self.assertEqual(json.loads(self.shell("headway info questions --json"))["leader"], "a")
+        faults = super().visit(visits)
+        self.assertEqual(json.loads(self.shell("headway info questions --json"))["leader"], "b")
+        return faults
+
+
+class FloodOnCluster(OnCluster):
+    def query(self, part):
+        return self.database.first.sql(example("sql", part, page="streaming.md"))
+
+    def list_largest_buses(self):
+        rows = (line.split("|") for line in self.query("headway.bus").splitlines())
+        return {name: int(size) for name, size in rows}
+
+    @needs(f"{servers.PROGRAMS}/initdb")
+    def test_all_others_get_their_answers_although_a_machine_is_killed(self):
+        self.start_cluster()
+        self.assertEqual(self.visit(self.run_floods(ALL_FLOODS)), {})
+        info = json.loads(self.shell("headway info answers.user0 --json"))
+        self.assertEqual((info["storage"], info["expireSeconds"]), ("cluster", 30 * 86_400))
+
+        # The queries of the manual show the flood, and the effect of closing its bus.
+        self.assertRegex(self.query("pg_class"), r"^\d+ [kMG]B$")
+        name, size = next(iter(self.list_largest_buses().items()))
+        self.assertEqual(name, f"answers.{FLOODER}")
+        self.assertAlmostEqual(size, KEEP_BYTES, delta=KEEP_BYTES / 2)
+        self.shell(f"headway wait questions || true; headway wait outcomes; headway close {name}")
+        self.assertNotIn(name, self.list_largest_buses())
+
+
+class NodeTest(OnOneMachine, VisitorCase):
     language = "node"
 
 
-class PythonTest(Flood, VisitorCase):
+class PythonTest(OnOneMachine, VisitorCase):
     language = "python3"
+
+
+@long(also_small=True)
+class NodeClusterTest(FloodOnCluster, VisitorCase):
+    language = "node"
+
+
+@long
+class PythonClusterTest(FloodOnCluster, VisitorCase):
+    language = "python3"
+
+
+class SharedBusTest(OnCluster, VisitorCase):
+    """An application that has one cluster bus for all users, without the setting `storage`."""
+
+    language = "node"
+    time_of_kill = "during the kill"
+
+    def create_buses(self):
+        queues = commands("group create", {"--queue": "--queue --storage=cluster"})
+        self.shell(queues.partition("umask")[0])
+        self.shell("headway create answers --storage=cluster --keep-bytes=1000000000")
+
+    async def converse_and_reload(self):
+        users = [f"user{number}" for number in range(ACTIVE)]
+        for when in "before the kill", self.time_of_kill, "after the kill":
+            await self.converse(when, users, 3)
+        await for_each(users, ACTIVE, self.reload)
+        answers = await self.site.call(users[0], "list")
+        self.assertEqual([answer["bus"] for answer in answers], ["answers"] * 3)
+
+    @needs(f"{servers.PROGRAMS}/initdb")
+    def test_each_user_gets_their_own_answers_although_a_machine_is_killed(self):
+        one_bus = {
+            "answers.${user}": "answers",
+            "'persistent', expireSeconds: 30 * DAY, maxSubscribers: 64": "'cluster'",
+        }
+        self.start_cluster(one_bus, {"storage = cluster\n": ""})
+        self.assertEqual(self.visit(self.converse_and_reload()), {})
 
 
 if __name__ == "__main__":

@@ -10,8 +10,7 @@ import time
 import chromium
 import harness
 import servers
-from browser import SITE_NAME
-from chat_case import CHAT, ChatCase, commands
+from chat_case import CHAT, ChatCase
 from site_case import ROOT
 from support import long, needs, require
 
@@ -212,34 +211,17 @@ class Scenarios:
 
     @needs(f"{servers.PROGRAMS}/initdb")
     def test_an_answer_outlives_one_of_two_headwayds_on_postgresql(self):
-        database = self.enterContext(servers.Servers())
-        self.shell("umask 077; head -c 32 /dev/urandom | base64 > key")
-        settings = (
-            f"cluster={database.address()}\nhttp-host-names={SITE_NAME},127.0.0.1\n"
-            f"ticket-key-file={self.folder}/key\n"
-        )
-        setup = commands("group create", {"--queue": "--queue --storage=cluster"})
-        setup, _, tokens = setup.partition("umask")
-        for name, options in re.findall(r"token create (\w+) (.*)", tokens):
-            secret, declaration = self.shell(f"headway token generate {name}").split("\n", 1)
-            self.write(f"{name}.token", secret)
-            settings += f"{declaration}\n[access]\n"
-            for number, rule in enumerate(re.findall("'(.*?)'", options)):
-                settings += f"{name}{number} = token:{name} {rule}\n"
-        leader, other = (self.daemon(f"cluster-node={name}\n{settings}") for name in "ab")
-        for machine in leader, other:
-            self.environment = dict(machine.environment, PATH=self.environment["PATH"])
-            self.shell(setup + commands("--storage=cluster"))
-        self.environment["CHAT_ON_CLUSTER"] = "1"
-        balancer = harness.free_port()
-        self.serve_balancer(balancer, leader.port, other.port)
         # Both tabs have to read at once.
-        self.start_site(balancer, {"pauseWhenHidden: true": "pauseWhenHidden: false"})
+        self.start_cluster({"pauseWhenHidden: true": "pauseWhenHidden: false"})
+        leader, other = self.machines
 
         def is_read_on_both():
             self.page.load(self.url)
             self.assert_shows("Writing", 10)
-            return leader.subscribers("answers") and other.subscribers("answers")
+            return all(
+                machine.http("GET", f"/bus/{self.bus()}").json().get("subscribers")
+                for machine in (leader, other)
+            )
 
         self.ask_and_hold(200)
         first = self.page
@@ -252,15 +234,11 @@ class Scenarios:
             self.page.command("Page.bringToFront")
             self.assert_shows("Done", 200)
 
-        # Another user shares the bus, but gets only the topics of their own answer.
+        # A new user gets a bus from the remaining machine.
         self.page.command("Network.clearBrowserCookies")
         self.page.load(self.url)
         self.ask(5)
         self.assert_shows("Done", 5)
-        (own,) = (answer["topic"] for answer in self.call("list"))
-        url = f"/bus/answers/events?follow=0&after=0&ticket={self.call('ticket', own)}"
-        text = self.page.run(f"fetch('{url}').then(response => response.text())")
-        self.assertEqual(set(re.findall(r'"topic":"([\w-]+\.\d+)', text)), {own})
 
     def test_only_answers_that_the_bus_has_dropped_are_unavailable(self):
         self.start_chat()

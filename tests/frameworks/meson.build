@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # The examples of the manual that need a web framework. Only `make check-long` installs those,
 # with `scripts/install-npm.sh tests/frameworks`.
-frameworks_firefox_env = test_env
+frameworks_firefox_env = clients_env
 frameworks_firefox_env.set('HEADWAY_BROWSER', 'firefox')
 foreach framework : ['ai-sdk', 'htmx', 'htmx-firefox']
   test('frameworks-' + framework, python,
     args: files('test-@0@.py'.format(framework.replace('-firefox', ''))),
-    env: framework.endswith('-firefox') ? frameworks_firefox_env : test_env,
+    env: framework.endswith('-firefox') ? frameworks_firefox_env : clients_env,
     depends: [command_files, daemon_files],
     protocol: 'tap',
     suite: 'long',

@@ -6,8 +6,11 @@ import signal
 
 import harness
 import node_package
+import servers
+from chat_case import TwoMachines
 from framework_case import FrameworkCase, main
 from site_case import example
+from support import needs
 
 # The model waits after its third token while the file `hold` exists, and fails for two counts.
 MODEL = {
@@ -22,15 +25,18 @@ MODEL = {
 }
 
 
-class ChatTest(FrameworkCase):
+class AiChatCase(FrameworkCase):
+    def prepare_headwayd(self):
+        self.shell("\n".join(self.commands("group create")))
+
     def setUp(self):
         super().setUp()
+        self.prepare_headwayd()
         self.copy_example("chat")
         self.changes.update(MODEL)
         self.copy_example("ai-chat")
         self.link_modules(f"{node_package.built()}/node_modules")
         self.shell(example("sh", "npx", {"npx ": "node_modules/.bin/"}, "ai-sdk.md"))
-        self.shell("\n".join(self.commands("group create")))
         address, worker, app = self.commands("node app")
         self.worker_command = "sh", "-c", f"{address}; {worker}"
         self.worker = self.start(*self.worker_command)
@@ -68,6 +74,8 @@ class ChatTest(FrameworkCase):
     def wait_log(self, text):
         harness.wait_for(lambda: text in str(self.worker.errors), f"{text} in the worker's log")
 
+
+class ChatTest(AiChatCase):
     def test_an_answer_outlasts_a_reload_a_hidden_tab_and_a_restart(self):
         self.ask(2)
         self.assert_shows("Q2 1 2 Ask")
@@ -130,6 +138,19 @@ class ChatTest(FrameworkCase):
         self.assert_shows("Ask")
         self.ask(3)
         self.assert_survives_reload("Q3 1 2 3 Ask")
+
+
+@needs(f"{servers.PROGRAMS}/initdb")
+class ClusterTest(TwoMachines, AiChatCase):
+    def prepare_headwayd(self):
+        self.changes["8787"] = self.start_machines()
+
+    def test_an_answer_outlives_one_of_two_machines(self):
+        self.ask_and_hold()
+        self.assertIn('"storage":"cluster"', self.shell(f"headway info {self.bus()} --json"))
+        self.machines[0].end(signal.SIGKILL)
+        self.release()
+        self.assert_survives_reload("Q5 1 2 3 4 5 Ask")
 
 
 if __name__ == "__main__":

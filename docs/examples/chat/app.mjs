@@ -15,15 +15,11 @@ const relayClient = new Client(); // so that outcomes do not wait behind the cal
 const answers = new Map(); // by user; a stand-in for your database
 const latestCalls = new Map(); // by user
 
-/** Returns the name and the options of the bus that has the answers of a user. */
-function busOf(user) {
-  if (process.env.CHAT_ON_CLUSTER) return ['answers', { storage: 'cluster' }];
-  // Tickets can take half of maxSubscribers, so a user can have 32 streams open.
-  return [`answers.${user}`, { storage: 'durable', expireSeconds: 30 * DAY, maxSubscribers: 64 }];
-}
-
+/** Creates the bus that has the answers of a user, unless it exists, and returns its name. */
 async function ensureBus(user, caller = client) {
-  const [bus, options] = busOf(user);
+  const bus = `answers.${user}`;
+  // Tickets can take half of maxSubscribers, so a user can have 32 streams open.
+  const options = { storage: 'persistent', expireSeconds: 30 * DAY, maxSubscribers: 64 };
   await caller.createBus(bus, options);
   return bus;
 }

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """The back end of the chat in docs/streaming.md. Pages read the answers from headwayd."""
 import json
-import os
 import re
 import threading
 import uuid
@@ -21,17 +20,11 @@ answers: dict[str, list[dict[str, Any]]] = {}  # by user; a stand-in for your da
 locks: dict[str, threading.Lock] = {}  # by user
 
 
-def bus_of(user: str) -> tuple[str, dict[str, Any]]:
-    """Returns the name and the options of the bus that has the answers of a user."""
-    if os.environ.get("CHAT_ON_CLUSTER"):
-        return "answers", dict(storage="cluster")
-    # Tickets can take half of max_subscribers, so a user can have 32 streams open.
-    return f"answers.{user}", dict(storage="durable", expire_seconds=30 * DAY, max_subscribers=64)
-
-
 def ensure_bus(user: str, caller: headway.Client = client) -> str:
-    bus, options = bus_of(user)
-    caller.create_bus(bus, **options)
+    """Creates the bus that has the answers of a user, unless it exists, and returns its name."""
+    bus = f"answers.{user}"
+    # Tickets can take half of max_subscribers, so a user can have 32 streams open.
+    caller.create_bus(bus, storage="persistent", expire_seconds=30 * DAY, max_subscribers=64)
     return bus
 
 
