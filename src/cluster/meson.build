@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Buses whose log is in PostgreSQL, shared by several machines.
-schema_files = files('sql/tables.sql', 'sql/log.sql', 'sql/leaders.sql', 'sql/inbox.sql')
+schema_files = files('sql/tables.sql', 'sql/log.sql', 'sql/leaders.sql', 'sql/shared.sql', 'sql/inbox.sql')
 configure_file(input: schema_files, output: 'schema.sql', command: ['cat', '@INPUT@'], capture: true,
   install_dir: datadir / 'headway')
 schema_text = ''
@@ -38,6 +38,7 @@ cluster_lib = static_library('headway-cluster', files(
     'query.c',
     'responder.c',
     'session.c',
+    'shared-query.c',
     'survey.c',
     'topics.c',
   ),

@@ -84,6 +84,8 @@ forget_queries (HwCluster *self)
   hw_coordinator_end_session (&self->coordinator);
   while (self->n_pending > 0)
     g_clear_pointer (&self->pending[--self->n_pending].member, hw_member_unref);
+  while (self->n_shared > 0)
+    g_clear_pointer (&self->shared[--self->n_shared].member, hw_member_unref);
   self->has_read = self->has_new_schema = FALSE;
   for (GList *at = self->machine.members.head; at != NULL; at = at->next)
     ((HwMember *) at->data)->must_enter = TRUE;

@@ -16,6 +16,9 @@ G_BEGIN_DECLS
 /* While expired rows are left, the next batch of them is deleted after this pause. */
 #define HW_CLUSTER_SWEEP_US (200 * G_TIME_SPAN_MILLISECOND)
 
+/* At most this many buses share a query. */
+#define HW_CLUSTER_SHARED_MAX 80
+
 /* A query under way. */
 typedef struct
 {
@@ -36,7 +39,12 @@ struct _HwCluster
   HwPendingQuery
     pending[HW_LINK_QUERIES_MAX]; /* in the order of their answers; a free place has no member */
   guint n_pending;
-  gboolean has_read; /* the last query on this connection was a read */
+  /* The parts of a shared query, which is always the only one in `pending`. */
+  HwPendingQuery shared[HW_CLUSTER_SHARED_MAX];
+  guint n_shared;
+  gboolean has_shared;  /* the last query of members was shared */
+  gboolean has_skipped; /* the last shared query has skipped a member, which goes next, alone */
+  gboolean has_read;    /* the last query on this connection was a read */
   /* Idle members have to be asked for queries too. Each tick sets this flag. */
   gboolean must_ask_all;
   /* Counts the calls of ask_members() with that flag; every fourth includes the idle members. */

@@ -5,12 +5,16 @@
 
 #include "cluster/postgresql-private.h"
 
+#include "cluster/shared-query.h"
 #include "cluster/topics.h"
 
 #include <string.h>
 
 /* The main loop cannot wait for less than a millisecond, so it does not after a quicker commit. */
 #define GATHER_MIN_US 500
+
+/* A shared query takes no further bus once its events weigh so much. */
+#define SHARED_WEIGHT (1024 * 1024)
 
 /* --- The next query --------------------------------------------------------------------------- */
 
@@ -56,31 +60,118 @@ ask_read (HwCluster *self)
   return query;
 }
 
-/* Returns: (transfer full) (nullable): the first query that any member has, in round-robin order.
- * Members that were not active recently are skipped unless @asks_all is set. */
+/* Whether @member can only append, follow, or enter its bus again, and its leader has no query. */
+static gboolean
+may_share (const HwMember *member)
+{
+  const HwLeader *leader = member->leader;
+
+  return member->machine->revision >= HW_SCHEMA_REVISION_EXPIRY &&
+         member->step == HW_MEMBER_FOLLOWING && member->done == NULL &&
+         leader->step == HW_LEADER_NONE && leader->claim == HW_CLAIM_NONE && !leader->wants_mark;
+}
+
+/* Returns: (transfer full) (nullable): the query of the member in @link, which then goes to the end
+ * of the queue. A member without a query keeps its place, and only such a member becomes idle,
+ * however long the others have waited for their turn. */
+static HwQuery *
+ask_member (HwCluster *self, GList *link, gboolean is_shared)
+{
+  HwMember *member = link->data;
+  HwQuery *query;
+
+  /* A shared query has no short appends. */
+  member->may_extend &= !is_shared;
+  query = member == self->pending[0].member ? hw_member_ask_ahead (member)
+                                            : hw_coordinator_ask (&self->coordinator, member);
+  if (query != NULL)
+    {
+      hw_member_activate (member);
+      g_queue_unlink (&self->machine.members, link);
+      g_queue_push_tail_link (&self->machine.members, link);
+    }
+  else if (self->n_pending == 0 && g_get_monotonic_time () >= member->active_until_us)
+    member->active_until_us = 0;
+  return query;
+}
+
+/* Joins @first, the query of @asker, with those of the members from @link on that may share it.
+ * @first: (transfer full). @asker: (inout): becomes NULL if the query is shared. */
+static HwQuery *
+share_query (HwCluster *self, HwQuery *first, GList *link, gboolean asks_all, HwMember **asker)
+{
+  g_autoptr (GPtrArray) queries = g_ptr_array_new_with_free_func ((GDestroyNotify) hw_query_free);
+  gsize weight = (*asker)->sent.weight;
+
+  g_ptr_array_add (queries, first);
+  /* The members behind @asker have been asked already. */
+  while (link->data != *asker && queries->len < HW_CLUSTER_SHARED_MAX && weight < SHARED_WEIGHT)
+    {
+      HwMember *member = link->data;
+      HwQuery *query;
+
+      link = link->next;
+      if ((!asks_all && member->active_until_us == 0) || !may_share (member) ||
+          (query = ask_member (self, link->prev, TRUE)) == NULL)
+        continue;
+      weight += member->sent.weight;
+      self->shared[queries->len] = (HwPendingQuery){ query->kind, g_rc_box_acquire (member) };
+      g_ptr_array_add (queries, query);
+    }
+  if (queries->len == 1)
+    return g_ptr_array_steal_index (queries, 0);
+  self->shared[0] = (HwPendingQuery){ first->kind, g_steal_pointer (asker) };
+  self->n_shared = queries->len;
+  return hw_shared_query_new (queries);
+}
+
+/* Returns: (transfer full) (nullable): the query of the member whose last turn is longest ago. Idle
+ * members are skipped unless @asks_all is set. */
 static HwQuery *
 ask_some (HwCluster *self, gboolean asks_all, HwMember **asker)
 {
-  gint64 now_us = g_get_monotonic_time ();
-
-  for (guint n = self->machine.members.length; n > 0; n--)
+  for (GList *at = self->machine.members.head; at != NULL; at = at->next)
     {
-      HwMember *member = g_queue_peek_head (&self->machine.members);
+      HwMember *member = at->data;
+      GList *next = at->next;
+      gboolean shares;
       HwQuery *query;
 
-      g_queue_push_tail_link (&self->machine.members,
-                              g_queue_pop_head_link (&self->machine.members));
-      if (!asks_all && now_us >= member->active_until_us)
+      if (!asks_all && member->active_until_us == 0)
         continue;
-      query = member == self->pending[0].member ? hw_member_ask_ahead (member)
-                                                : hw_coordinator_ask (&self->coordinator, member);
+      shares = next != NULL && self->n_pending == 0 && !self->has_skipped && may_share (member);
+      query = ask_member (self, at, shares && self->machine.turns.buses.length > 1);
       if (query == NULL)
         continue;
-      hw_member_activate (member);
+      self->has_skipped = FALSE;
       *asker = g_rc_box_acquire (member);
+      if (shares && query->kind != HW_QUERY_EXTEND)
+        return share_query (self, query, next, asks_all, asker);
       return query;
     }
   self->must_ask_all &= !asks_all || self->n_pending > 0;
+  return NULL;
+}
+
+/* Returns: (transfer full) (nullable): the next query of a bus with jobs, or of another that cannot
+ * share. One such query follows each shared one, so that a queue does not wait for a whole round of
+ * the buses that users stream to. */
+static HwQuery *
+ask_between (HwCluster *self, HwMember **asker)
+{
+  for (GList *at = self->machine.members.head; at != NULL; at = at->next)
+    {
+      HwMember *member = at->data;
+      gboolean has_jobs =
+        member->row.session != NULL || member->log->options.when_full == HW_WHEN_FULL_REFUSE;
+      HwQuery *query;
+
+      if (member->active_until_us == 0 || (!has_jobs && may_share (member)) ||
+          (query = ask_member (self, at, FALSE)) == NULL)
+        continue;
+      *asker = g_rc_box_acquire (member);
+      return query;
+    }
   return NULL;
 }
 
@@ -90,8 +181,11 @@ ask_some (HwCluster *self, gboolean asks_all, HwMember **asker)
 static HwQuery *
 ask_members (HwCluster *self, HwMember **asker)
 {
-  HwQuery *query = ask_some (self, self->must_ask_all && ++self->n_choices % 4 == 0, asker);
+  HwQuery *query = self->has_shared ? ask_between (self, asker) : NULL;
 
+  self->has_shared = FALSE;
+  if (query == NULL)
+    query = ask_some (self, self->must_ask_all && ++self->n_choices % 4 == 0, asker);
   return query == NULL && self->must_ask_all ? ask_some (self, TRUE, asker) : query;
 }
 
@@ -257,6 +351,34 @@ take_search (HwCluster *self, const PGresult *result)
     g_clear_pointer (&read->keys, g_bytes_unref);
 }
 
+/* Members that the database has skipped return to the front of the queue. The first of them asks
+ * alone, and so waits for its lock. By then the other locks are usually free too. */
+static void
+take_shared (HwCluster *self, const PGresult *result)
+{
+  guint n_shared = self->n_shared;
+  guint n_skipped = 0;
+  int row = 0;
+
+  self->n_shared = 0;
+  for (guint i = 0; i < n_shared; i++)
+    {
+      g_autoptr (HwMember) member = g_steal_pointer (&self->shared[i].member);
+      g_autoptr (PGresult) part = hw_shared_query_split (result, &row);
+
+      if (PQntuples (part) > 0)
+        hw_coordinator_take_answer (&self->coordinator, member, self->shared[i].kind, part, NULL);
+      else if (g_queue_remove (&self->machine.members, member))
+        {
+          g_queue_push_nth (&self->machine.members, member, (int) n_skipped++);
+          /* The answer would have brought the news of the bus. */
+          hw_member_hear (member, G_MAXUINT64);
+        }
+    }
+  self->has_shared = TRUE;
+  self->has_skipped = n_skipped > 0;
+}
+
 void
 hw_cluster_on_answered (gpointer data, const PGresult *result, const GError *refusal)
 {
@@ -268,13 +390,16 @@ hw_cluster_on_answered (gpointer data, const PGresult *result, const GError *ref
 
   self->pending[0] = self->pending[1];
   self->pending[--self->n_pending].member = NULL;
-  if (self->machine.trouble != NULL && (asker != NULL || self->machine.members.length == 0))
+  if (self->machine.trouble != NULL &&
+      (asker != NULL || self->n_shared > 0 || self->machine.members.length == 0))
     hw_cluster_set_trouble (self, NULL);
-  if (kind == HW_QUERY_APPEND || kind == HW_QUERY_EXTEND)
+  if (kind == HW_QUERY_APPEND || kind == HW_QUERY_EXTEND || kind == HW_QUERY_SHARED_WRITE)
     hw_turns_expect (&self->machine.turns, self->begun_us, now_us, GATHER_MIN_US);
   self->begun_us = now_us;
   if (asker != NULL)
     hw_coordinator_take_answer (&self->coordinator, asker, kind, result, refusal);
+  else if (self->n_shared > 0)
+    take_shared (self, result);
   else if (kind == HW_QUERY_READ || kind == HW_QUERY_READ_HELD)
     take_read (self, result);
   else if (kind == HW_QUERY_SEARCH)

@@ -40,6 +40,9 @@ static const struct
   [HW_PART_CONFIRM] = { "confirm", "SELECT WHERE " },
   [HW_PART_ANNOUNCE] = { "announce", "SELECT pg_notify ('headway', coalesce ($1, current_setting "
                                      "('headway.news'))) WHERE " },
+  [HW_PART_ANNOUNCE_ALL] = { "announce_all",
+                             "SELECT (SELECT count (pg_notify ('headway', news)) FROM unnest"
+                             " (current_setting ('headway.news')::text[]) news) WHERE " },
   [HW_PART_BEGIN] = { "begin", "BEGIN" },
   [HW_PART_COMMIT] = { "commit", "COMMIT" },
 };
@@ -112,6 +115,8 @@ static const char find_buses[] =
   " FROM unnest (string_to_array ($1, ' ')) w,"
   " LATERAL (SELECT * FROM headway.bus WHERE name = w OFFSET 0) b";
 
+static const char run_shared[] = "SELECT * FROM headway.run_shared ($1)";
+
 /* Adds a row with the microseconds since 1970. */
 #define AND_CLOCK                                                                                  \
   " UNION ALL SELECT 'clock', (extract (epoch FROM clock_timestamp ()) * 1000000)::bigint, 0,"     \
@@ -148,6 +153,8 @@ static const struct
   [HW_QUERY_FETCH_INBOX] = CALL ("fetch_inbox", "$1, $2, $3, $4, $5, $6"),
   [HW_QUERY_MARK] = { "mark", mark },
   [HW_QUERY_SEARCH] = CALL ("search", "$1, $2, $3, $4, $5, $6"),
+  [HW_QUERY_SHARED_READ] = { "shared_read", run_shared },
+  [HW_QUERY_SHARED_WRITE] = { "shared_write", run_shared },
 };
 
 enum
@@ -209,6 +216,8 @@ write_call (const HwSession *session, HwQueryKind kind)
     return g_strdup ("SELECT * FROM headway.look ()");
   if (kind == HW_QUERY_SEARCH && session->revision < HW_SCHEMA_REVISION_TOPICS)
     return NULL;
+  if (calls[kind].sql == run_shared && session->revision < HW_SCHEMA_REVISION_EXPIRY)
+    return NULL;
   return g_strdup (calls[kind].sql);
 }
 
@@ -254,6 +263,12 @@ hw_query_free (HwQuery *self)
     g_free (self->values[--self->n]);
   g_free (self->news);
   g_free (self);
+}
+
+const char *
+hw_query_get_name (const HwQuery *self)
+{
+  return calls[self->kind].name;
 }
 
 void
@@ -338,6 +353,8 @@ hw_query_list_parts (HwQueryKind kind)
   static const HwQueryPart read[] = { HW_PART_CALL, HW_PART_SYNC, HW_PART_END };
   static const HwQueryPart append[] = { HW_PART_BEGIN,    HW_PART_CALL, HW_PART_COMMIT,
                                         HW_PART_ANNOUNCE, HW_PART_SYNC, HW_PART_END };
+  static const HwQueryPart shared[] = { HW_PART_BEGIN,        HW_PART_CALL, HW_PART_COMMIT,
+                                        HW_PART_ANNOUNCE_ALL, HW_PART_SYNC, HW_PART_END };
   static const HwQueryPart commit[] = { HW_PART_BEGIN,   HW_PART_CALL, HW_PART_COMMIT,
                                         HW_PART_CONFIRM, HW_PART_SYNC, HW_PART_END };
   static const HwQueryPart change[] = { HW_PART_CALL, HW_PART_SYNC, HW_PART_CONFIRM, HW_PART_SYNC,
@@ -345,6 +362,8 @@ hw_query_list_parts (HwQueryKind kind)
 
   if (kind == HW_QUERY_APPEND || kind == HW_QUERY_EXTEND)
     return append;
+  if (kind == HW_QUERY_SHARED_WRITE)
+    return shared;
   if (kind == HW_QUERY_COMMIT)
     return commit;
   return kind == HW_QUERY_ENTER || kind == HW_QUERY_CHANGE ? change : read;

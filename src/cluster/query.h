@@ -31,14 +31,17 @@ typedef enum
   HW_QUERY_FETCH_INBOX,
   HW_QUERY_MARK,
   HW_QUERY_SEARCH,
+  HW_QUERY_SHARED_READ, /* see shared-query.h */
+  HW_QUERY_SHARED_WRITE,
   HW_N_QUERIES
 } HwQueryKind;
 
 /* A query is a pipeline of these messages, each of which gets one result. */
 typedef enum
 {
-  HW_PART_CONFIRM,  /* returns a row if the commit before it has the required copies */
-  HW_PART_ANNOUNCE, /* the same, and notifies the other machines */
+  HW_PART_CONFIRM,      /* returns a row if the commit before it has the required copies */
+  HW_PART_ANNOUNCE,     /* the same, and notifies the other machines */
+  HW_PART_ANNOUNCE_ALL, /* the same for the appends of a shared commit */
   HW_PART_BEGIN,
   HW_PART_COMMIT,
   HW_PART_CALL,
@@ -52,7 +55,7 @@ const HwQueryPart *hw_query_list_parts (HwQueryKind kind);
 static inline gboolean
 hw_query_part_confirms (HwQueryPart part)
 {
-  return part == HW_PART_CONFIRM || part == HW_PART_ANNOUNCE;
+  return part == HW_PART_CONFIRM || part == HW_PART_ANNOUNCE || part == HW_PART_ANNOUNCE_ALL;
 }
 
 /* The database has a table for the records of each log, so their names lose this prefix. */
@@ -79,6 +82,7 @@ gboolean hw_query_prepare (const HwSession *session);
 /* @log: (nullable): its name and epoch are the first arguments. */
 HwQuery *hw_query_new (HwQueryKind kind, const HwLog *log);
 void hw_query_free (HwQuery *self);
+const char *hw_query_get_name (const HwQuery *self);
 /* @text: (nullable). */
 void hw_query_add (HwQuery *self, const char *text);
 /* @value: (transfer full). */

@@ -2,7 +2,7 @@
 # These tests have a suite of their own, because they need a PostgreSQL server.
 # What takes minutes is left to the suite `long`.
 cluster_tests = ['cluster', 'cluster-expiry', 'cluster-chained-keys', 'cluster-handlers', 'cluster-inbox', 'cluster-jobs', 'cluster-joining', 'cluster-timed',
-  'cluster-lookups', 'cluster-positions', 'cluster-queries', 'cluster-upgrade', 'cluster-when']
+  'cluster-lookups', 'cluster-positions', 'cluster-queries', 'cluster-sharing', 'cluster-upgrade', 'cluster-when']
 if get_option('b_sanitize') == 'none'
   cluster_tests += ['cluster-clocks', 'cluster-docs', 'cluster-failover', 'cluster-guarantees', 'cluster-lifecycle',
     'cluster-setups']

@@ -1,0 +1,196 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""Cluster buses take turns at the database, and share their commits."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import signal
+import subprocess
+from collections.abc import Iterator
+from http.client import HTTPConnection
+from typing import Any
+
+from cluster_harness import ClusterCase, Machine, main, tell, wait_until
+from servers import PROGRAMS
+
+OURS = "FROM pg_stat_activity WHERE application_name = 'headwayd'"
+
+
+class SharingTest(ClusterCase):
+    def create(self, machine: Machine, count: int) -> list[str]:
+        names = [f"user.{n}" for n in range(count)]
+        for name in "gate", *names:
+            self.assertEqual(machine.request("PUT", f"/bus/{name}", {"storage": "cluster"})[0], 201)
+        return names
+
+    def send(self, machine: Machine, bus: str, data: Any = 1, key: str = "") -> HTTPConnection:
+        """Begins a publish."""
+        connection = self.enterContext(contextlib.closing(machine.daemon.http()))
+        headers = {"Content-Type": "application/json", **({"Idempotency-Key": key} if key else {})}
+        body = json.dumps({"topic": bus, "data": data}).encode()
+        connection.request("POST", f"/bus/{bus}/events", body, headers)
+        return connection
+
+    def finish(self, publishes: list[HTTPConnection]) -> list[int]:
+        return [each.getresponse().status for each in publishes]
+
+    @contextlib.contextmanager
+    def lock(self, bus: str) -> Iterator[None]:
+        command = [f"{PROGRAMS}/psql", "-XqAt", self.servers.first.address()]
+        with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as psql:
+            query = f"BEGIN; SELECT 1 FROM headway.bus WHERE name = '{bus}' FOR UPDATE;\n"
+            psql.stdin.write(query.encode())
+            psql.stdin.flush()
+            psql.stdout.readline()
+            yield
+
+    def wait_in_database(self, condition: str) -> None:
+        wait_until(lambda: self.sql(f"SELECT pid {OURS} AND {condition}"), condition)
+
+    @contextlib.contextmanager
+    def together(self, machine: Machine) -> Iterator[None]:
+        """Holds up the connection of @machine, so that the publishes of the block wait together."""
+        with self.lock("gate"):
+            self.send(machine, "gate")
+            self.wait_in_database("wait_event_type = 'Lock'")
+            yield
+            # headwayd has read the earlier requests when it has answered a later one.
+            machine.request("GET", "/bus/gate")
+
+    def count(self, table: str, what: str = "*") -> int:
+        """Counts among the rows of the users' buses. `xmin` names the transaction of a row."""
+        column = "number" if table == "bus" else "bus"
+        users = "SELECT number FROM headway.bus WHERE name LIKE 'user.%'"
+        return int(
+            self.sql(f"SELECT count({what}) FROM headway.{table} WHERE {column} IN ({users})")
+        )
+
+    def test_fifty_buses_share_their_commits(self) -> None:
+        a = self.machine("a")
+        names = self.create(a, 50)
+        for _ in range(3):
+            with self.together(a):
+                publishes = [self.send(a, name) for name in names]
+            self.assertEqual(self.finish(publishes), [200] * 50)
+        self.assertEqual(self.count("commit"), 150)
+        self.assertLessEqual(self.count("commit", "DISTINCT xmin::text"), 150 // 5)
+        self.assertEqual(self.count("commit", "DISTINCT topics"), 50)
+
+    def test_a_shared_commit_finds_its_buses_by_the_index(self) -> None:
+        a = self.machine("a")
+        names = self.create(a, 20)
+        calls = ", ".join(
+            f"'follow', name::bytea, epochs[1]::bytea, '0', '9', {'NULL, ' * 9}'0'"
+            for _ in range(2)
+        )
+        read = "SELECT sum(pg_stat_get_xact_tuples_returned(indexrelid)) FROM pg_index WHERE indrelid = 'headway.bus'::regclass"
+        rows = self.sql(
+            "SET enable_seqscan = off; SET enable_bitmapscan = off; SET enable_sort = off;"
+            f"DO $$ BEGIN PERFORM FROM headway.bus, headway.run_shared(ARRAY[{calls}]) WHERE name = 'user.0'; END $$; {read}"
+        )
+        self.assertIn(int(rows.split()[-1]), range(1, len(names)))
+
+    def test_each_bus_of_a_commit_notifies_the_other_machines(self) -> None:
+        a, b = self.machine("a"), self.machine("b")
+        names = self.create(a, 5)
+        self.create(b, 5)
+        streams = [self.stream(b.daemon, name, root="bus") for name in names]
+        command = [f"{PROGRAMS}/psql", "-XqAt", self.servers.first.address()]
+        with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as psql:
+            psql.stdin.write(b"LISTEN headway; SELECT 1;\n")
+            psql.stdin.flush()
+            psql.stdout.readline()
+            with self.together(a):
+                publishes = [self.send(a, name) for name in names]
+            self.assertEqual(self.finish(publishes), [200] * 5)
+            heard = psql.communicate(b"SELECT 1;\n")[0].decode()
+        for name, stream in zip(names, streams):
+            self.assertIn(f'"{name} 1"', heard)
+            self.assertEqual(tell(stream.follow(), 1), [1])
+            stream.close()
+
+    def test_a_refusal_concerns_only_its_bus(self) -> None:
+        a = self.machine("a")
+        names = self.create(a, 5)
+        self.assertEqual(self.finish([self.send(a, names[1], "other", "key")]), [200])
+        self.sql(f"UPDATE headway.bus SET state = 'closed' WHERE name = '{names[3]}'")
+        with self.together(a):
+            publishes = [self.send(a, name, key="key") for name in names]
+        self.assertEqual(self.finish(publishes), [200, 422, 200, 410, 200])
+        self.assertEqual(self.count("commit"), 4)
+
+    def test_a_locked_bus_is_skipped_and_then_appends_alone(self) -> None:
+        a = self.machine("a")
+        names = self.create(a, 5)
+        with self.lock(names[0]):
+            with self.together(a):
+                publishes = [self.send(a, name) for name in names]
+            self.assertEqual(self.finish(publishes[1:]), [200] * 4)
+            self.wait_in_database("wait_event_type = 'Lock' AND query LIKE '%headway.append%'")
+        self.assertEqual(self.finish(publishes[:1]), [200])
+        self.assertEqual(self.count("commit"), 5)
+
+    def test_a_commit_whose_answer_is_lost_is_stored_once(self) -> None:
+        a = self.machine("a")
+        names = self.create(a, 5)
+        self.sql(
+            "CREATE FUNCTION headway.stall() RETURNS trigger LANGUAGE plpgsql AS"
+            " 'BEGIN PERFORM FROM headway.bus WHERE name = ''user.4'' FOR UPDATE; RETURN NULL; END';"
+            "CREATE CONSTRAINT TRIGGER stall AFTER INSERT ON headway.commit INITIALLY DEFERRED"
+            " FOR EACH ROW WHEN (NEW.bus > 1) EXECUTE FUNCTION headway.stall()"
+        )
+        waiting = "wait_event = 'SyncRep' AND query = 'COMMIT'"
+        self.addCleanup(self.servers.second.signal_all, signal.SIGCONT)
+        with self.lock(names[4]):
+            with self.together(a):
+                publishes = [self.send(a, name) for name in names[:4]]
+            self.wait_in_database("wait_event_type = 'Lock' AND query = 'COMMIT'")
+            self.servers.second.signal_all(signal.SIGSTOP)
+        self.wait_in_database(waiting)
+        self.sql(f"SELECT pg_terminate_backend(pid, 10000) {OURS} AND {waiting}")
+        self.assertGreater(self.count("commit"), 0)
+        self.servers.second.signal_all(signal.SIGCONT)
+        self.assertEqual(self.finish(publishes), [200] * 4)
+        self.assertEqual(self.count("commit"), 4)
+
+    def test_a_bus_that_has_waited_long_keeps_its_turn(self) -> None:
+        a = self.machine("a")
+        names = self.create(a, 3)
+        with self.together(a):
+            publishes = [self.send(a, name) for name in names[:2]]
+            # A bus counts as idle half a second after its last publish.
+            self.sql("SELECT pg_sleep(0.6)")
+            publishes.append(self.send(a, names[2]))
+        self.assertEqual(self.finish(publishes), [200] * 3)
+        last = "SELECT max(xmin::text::bigint) FROM headway.commit"
+        self.assertEqual(self.sql(f"{last} WHERE bus = 4"), self.sql(last))
+
+    def test_a_queue_does_not_wait_for_a_round_of_the_other_buses(self) -> None:
+        a = self.machine("a")
+        names = self.create(a, 85)
+        a.join(whenFull="refuse")
+        with self.together(a):
+            publishes = [self.send(a, name) for name in (*names, "jobs")]
+        self.assertEqual(self.finish(publishes), [200] * 86)
+        last = "SELECT bus FROM headway.commit ORDER BY xmin::text::bigint DESC LIMIT 1"
+        self.assertIn(self.sql(f"SELECT name FROM headway.bus WHERE number = ({last})"), names)
+
+    def test_buses_enter_together_after_a_restart_and_a_reconnect(self) -> None:
+        a = self.machine("a")
+        self.create(a, 50)
+
+        def restart() -> None:
+            a.stop()
+            a.start()
+
+        for interrupt in restart, lambda: self.sql(f"SELECT pg_terminate_backend(pid) {OURS}"):
+            began = self.sql("SELECT now()")
+            interrupt()
+            late = f"SELECT count(*) FROM headway.sender WHERE bus = 0 AND touched > '{began}'"
+            wait_until(lambda: self.sql(late) == "51", "all buses")
+            self.assertLessEqual(self.count("bus", "DISTINCT xmin::text"), 10)
+
+
+if __name__ == "__main__":
+    main()
