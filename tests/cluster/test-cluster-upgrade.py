@@ -4,9 +4,14 @@
 With HEADWAY_LONG in the environment, those releases also run beside this one.
 """
 
+import itertools
 import re
+import threading
+from concurrent.futures import ThreadPoolExecutor
 
-from cluster_harness import HERE, SCRIPT, main, wait_until
+import ageing
+from ageing import DAY
+from cluster_harness import HERE, SCRIPT, main, tell, wait_until
 from leader_case import JobsCase
 from release_case import ReleaseChecks
 from releases import running_release
@@ -312,6 +317,187 @@ class Upgrade09Test(Upgrade08Test):
     """0.9.0 also stores the same as 0.7.0."""
 
     release = "0.9.0"
+
+
+class ExpiryCase(JobsCase):
+    def state(self):
+        return self.sql("SELECT state FROM headway.bus WHERE name = 'jobs'")
+
+    def rests(self):
+        return self.sql("SELECT alarm IS NOT NULL FROM headway.bus WHERE name = 'jobs'") == "t"
+
+    def wait_for_rest(self):
+        wait_until(lambda: ageing.skip(self.sql, DAY) or self.rests(), "a resting bus")
+
+    def wait_for_expiry(self):
+        wait_until(lambda: ageing.skip(self.sql, DAY) or self.state() == "closed", "the expiry")
+
+
+class OldSchemaTest(ExpiryCase):
+    def test_expire_seconds_is_accepted_and_takes_effect_after_the_migration(self):
+        self.assertEqual(self.run_file(HERE / "schema-10-0.7.0.sql").stderr, b"")
+        machine = self.machine("a", self.add_user("lodger")).join(expireSeconds=3600)
+        machine.post({})
+        self.assertEqual(machine.call("PATCH", "", {"expireSeconds": 600})["expireSeconds"], 600)
+        self.assertEqual(self.sql("SELECT tables FROM headway.revision"), "10")
+        self.assertEqual(self.run_file(SCRIPT).stderr, b"")
+        self.assertEqual(machine.post({})["lastId"], 2)
+        ageing.skip(self.sql, DAY)
+        self.assertEqual(self.state(), "open", "older machines get ten minutes to show up")
+        ageing.skip_pause(self.sql, 600)
+        self.wait_for_expiry()
+        wait_until(lambda: machine.ask("GET")[0] == 404, "the close")
+
+
+class Writers:
+    """Each publishes 0, 1, 2 and so on to one bus, with the name of its machine as the topic."""
+
+    def __init__(self, case, buses):
+        self.buses, self.counts, self.futures = buses, {}, []
+        self.is_over = threading.Event()
+        self.pool = case.enterContext(ThreadPoolExecutor(2 * len(buses)))
+        case.addCleanup(self.is_over.set)
+
+    def add(self, machine):
+        for bus in self.buses:
+            machine.request("PUT", f"/bus/{bus}", {"storage": "cluster"})
+        for bus in self.buses:
+            self.counts[machine.name, bus] = 0
+            self.futures.append(self.pool.submit(self.write, machine, bus))
+
+    def write(self, machine, bus):
+        for number in itertools.count():
+            event, key = {"topic": machine.name, "data": number}, f"{machine.name}-{number}"
+            status, answer = machine.request(
+                "POST", f"/bus/{bus}/events", event, Idempotency_Key=key
+            )
+            assert status == 200, answer
+            self.counts[machine.name, bus] = number + 1
+            if self.is_over.wait(0.01):
+                return
+
+    def wait_for_progress(self):
+        goals = {writer: count + 5 for writer, count in self.counts.items()}
+
+        def has_progressed():
+            for future in self.futures:
+                if future.done():
+                    future.result()
+            return all(self.counts[writer] >= goal for writer, goal in goals.items())
+
+        wait_until(has_progressed, "events of each writer")
+
+    def stop(self):
+        self.is_over.set()
+        for future in self.futures:
+            future.result()
+
+
+@long
+class MixedChecks:
+    """For an ExpiryCase with the member `release`, whose machine creates the schema."""
+
+    def old_machine(self):
+        with running_release(self.release):
+            return self.machine("old")
+
+    def read(self, machine, bus, topic):
+        events = machine.request("GET", f"/bus/{bus}/log?after=0&limit=9999")[1]["events"]
+        return [event["data"] for event in events if event["topic"] == topic]
+
+    def test_it_publishes_through_the_migration_and_beside_shared_commits(self):
+        writers = Writers(self, [f"user{n}" for n in range(6)])
+        writers.add(old := self.old_machine())
+        writers.wait_for_progress()
+        former = int(self.sql("SELECT tables FROM headway.revision"))
+        writers.add(new := self.machine("new"))
+        self.assertGreater(int(self.sql("SELECT tables FROM headway.revision")), former)
+        self.assertEqual(self.sql("SELECT headway.version()"), "5")
+        shared = "SELECT 1 FROM headway.commit GROUP BY xmin::text HAVING count(DISTINCT bus) > 1"
+        wait_until(lambda: self.sql(shared), "a shared commit")
+        writers.wait_for_progress()
+        writers.stop()
+        for machine, ((topic, bus), count) in itertools.product((old, new), writers.counts.items()):
+            wait_until(lambda: len(self.read(machine, bus, topic)) >= count, "the events")
+            self.assertEqual(self.read(machine, bus, topic), list(range(count)))
+
+    def test_it_wakes_and_follows_a_resting_bus(self):
+        old, new = self.old_machine().join(), self.machine("new").join()
+        streams = old.follow(), new.follow()
+        for number, publish in enumerate(
+            [
+                lambda: old.post({}),
+                lambda: old.post({}),
+                lambda: new.post({}),
+                lambda: self.sql("SELECT headway.publish('jobs', 't', '1')"),
+            ],
+            1,
+        ):
+            self.wait_for_rest()
+            publish()
+            self.assertEqual([tell(stream, 1) for stream in streams], [[number]] * 2)
+            self.assertFalse(self.rests())
+
+    def test_it_returns_to_a_resting_bus(self):
+        old, new = self.old_machine().join(), self.machine("new").join()
+        old.stop()
+        new.post({}, {})
+        self.wait_for_rest()
+        with running_release(self.release):
+            old.start()
+        old.wait_for(2)
+        old.post({})
+        self.assertEqual(old.replay(), [1, 2, 3])
+
+    def test_nothing_expires_beside_it(self):
+        new = self.machine("new").join(expireSeconds=1)
+        new.post({})
+        old = self.old_machine().join()
+        seen = "SELECT 1 FROM headway.older_look WHERE isfinite(looked)"
+        wait_until(lambda: self.sql(seen), "its call of look()")
+        ageing.skip(self.sql, DAY)
+        self.assertEqual((self.state(), old.replay()), ("open", [1]))
+        old.stop()
+        ageing.skip_pause(self.sql, 8 * 60)
+        ageing.skip(self.sql, DAY)
+        self.assertEqual(self.state(), "open")
+        ageing.skip_pause(self.sql, 2 * 60)
+        self.wait_for_expiry()
+        with running_release(self.release):
+            old.start()
+        wait_until(lambda: old.ask("GET")[0] == 404, "the close on the old machine")
+        self.assertEqual(self.state(), "closed")
+
+    def test_it_uses_a_bus_that_can_expire_but_creates_none(self):
+        new, old = self.machine("new").join(expireSeconds=3600), self.old_machine().join()
+        old.post({})
+        new.post({})
+        old.wait_for(2)
+        self.assertEqual(old.replay(), [1, 2])
+        self.assertIn(" expire-seconds=3600", self.sql("SELECT options FROM headway.bus"))
+        options = {"storage": "cluster", "expireSeconds": 3600}
+        self.assertEqual(old.request("PUT", "/bus/other", options)[0], self.refusal)
+        self.assertEqual(self.sql("SELECT name FROM headway.bus"), "jobs")
+        self.check_change(old, new)
+
+
+@needs("release:0.5.0")
+class Mixed05Test(MixedChecks, ExpiryCase):
+    release, refusal = "0.5.0", 400
+
+    def check_change(self, old, new):
+        old.call("PATCH", "", {"keepSeconds": 900})
+        wait_until(lambda: new.call("GET").get("keepSeconds") == 900, "the change")
+        self.assertNotIn("expireSeconds", new.call("GET"))
+
+
+@needs("release:0.9.0")
+class Mixed09Test(MixedChecks, ExpiryCase):
+    release, refusal = "0.9.0", 501
+
+    def check_change(self, old, new):
+        self.assertIn("expire-seconds", old.call("PATCH", "", {"keepSeconds": 900}, 501)["error"])
+        self.assertEqual(new.call("GET")["expireSeconds"], 3600)
 
 
 if __name__ == "__main__":
