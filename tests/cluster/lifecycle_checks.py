@@ -14,7 +14,7 @@ import time
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
-from lifecycle_clients import Bus, Client, Delivery, Kind
+from lifecycle_clients import EXPIRE_SECONDS, Bus, Client, Delivery, Kind
 from lifecycle_machines import Row
 from support.headwayd import PATIENCE
 
@@ -177,6 +177,25 @@ class Checker:
         clashes = [(id, data) for id, data in events if per_id[id] > 1 or per_data[data] > 1]
         assert not clashes, f"{self.bus.name}: these ids and events are not unique: {clashes}"
 
+    def an_expired_bus_returns_with_its_options(self) -> None:
+        (row,) = self.rows("open")
+
+        def find_unexpired() -> list[Row]:
+            if rows := [each for each in self.rows("open") if each.number == row.number]:
+                self.round.database.skip_day(self.bus.name)
+            return rows
+
+        self.wait_for_none("an overdue bus stays open", find_unexpired)
+        self.wait_for_none(
+            "an expired bus stays", lambda: [each.machine.name for each, _ in self.descriptions()]
+        )
+        # The last machine may lack the setting `storage`.
+        client = self.random.choice(self.clients[:2])
+        publish = self.insist(client, Client.publish)
+        description = client.machine.describe(self.bus.name) or {}
+        assert description.get("expireSeconds") == EXPIRE_SECONDS, description
+        assert publish.id > row.last, f"{publish} reuses an id of {row}"
+
     def a_closed_bus_goes_away_everywhere(self) -> None:
         """Only this close must take effect: one that meets another machine's move may be lost."""
 
@@ -196,14 +215,16 @@ class Checker:
 
 
 # Local buses of one name give out the same ids, so events are not compared on a name that moves.
-CLUSTER_ONLY = Kind.SHARED | Kind.OWNED
+CLUSTER_ONLY = Kind.SHARED | Kind.OWNED | Kind.EXPIRING
 # The checks run in this order, and each may rely on the state that the earlier ones have left.
 CHECKS: list[tuple[Callable[[Checker], None], Kind]] = [
     (Checker.no_move_stays_half_done, Kind.MOVING),
     (Checker.machines_agree_with_the_database, Kind.ANY),
     (Checker.readers_have_created_no_bus, Kind.OWNED),
     (Checker.all_machines_can_join_and_publish, CLUSTER_ONLY),
-    (Checker.a_scheduled_job_runs, CLUSTER_ONLY),
+    (Checker.a_scheduled_job_runs, Kind.SHARED | Kind.OWNED),
+    (Checker.an_expired_bus_returns_with_its_options, Kind.EXPIRING),
+    (Checker.all_machines_can_join_and_publish, Kind.EXPIRING),
     (Checker.subscribers_have_each_event_or_a_gap, CLUSTER_ONLY),
     (Checker.histories_have_each_event_of_the_present_bus, CLUSTER_ONLY),
     (Checker.ids_and_events_match_one_to_one, CLUSTER_ONLY),

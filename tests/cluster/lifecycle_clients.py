@@ -13,10 +13,13 @@ import math
 import socket
 import threading
 from collections.abc import Callable, Iterable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from random import Random
 from typing import Any, NamedTuple
 
 from lifecycle_machines import FaultyMachine, History
+
+EXPIRE_SECONDS = 3600
 
 
 class Kind(enum.Flag):
@@ -25,7 +28,8 @@ class Kind(enum.Flag):
     SHARED = enum.auto()  # all machines create, fill, change and close them, and run their jobs
     OWNED = enum.auto()  # the first machine creates, fills and closes them, and the others read
     MOVING = enum.auto()  # all machines also create local ones, and move them in and out
-    ANY = SHARED | OWNED | MOVING
+    EXPIRING = enum.auto()  # all machines create and fill them, and only the database closes them
+    ANY = SHARED | OWNED | MOVING | EXPIRING
 
 
 class Publish(NamedTuple):
@@ -45,6 +49,7 @@ class Bus:
     kind: Kind
     publishes: list[Publish] = dataclasses.field(default_factory=list)
     subscribers: list[Subscriber] = dataclasses.field(default_factory=list)
+    neighbors: list[Bus] = dataclasses.field(default_factory=list)  # which may share its commits
     numbers: Iterator[int] = dataclasses.field(default_factory=itertools.count)
 
     @property
@@ -169,7 +174,8 @@ class Client:
         self.random.choice(self.bus.subscribers).disconnect()
 
     def create(self) -> bool:
-        return self.ask("PUT", "", {"storage": "cluster"})
+        options = {"expireSeconds": EXPIRE_SECONDS} if self.bus.kind is Kind.EXPIRING else {}
+        return self.ask("PUT", "", {"storage": "cluster", **options})
 
     def create_local(self) -> bool:
         return self.ask("PUT", "", {"storage": self.random.choice(["durable", "local", "memory"])})
@@ -194,6 +200,12 @@ class Client:
         publish = Publish(data, answer.get("id"), sent, self.machine.history.now())
         self.bus.publishes.append(publish)
         return publish
+
+    def publish_with_neighbors(self) -> None:
+        """Publishes to several buses at once, so that the machine can commit them together."""
+        buses = self.bus, *self.bus.neighbors
+        with ThreadPoolExecutor(len(buses)) as pool:
+            list(pool.map(Client.publish, [dataclasses.replace(self, bus=bus) for bus in buses]))
 
     def publish_value(self) -> Publish | None:
         return self.publish(retain=True)
@@ -236,11 +248,12 @@ ACTIONS = [
     Action(Client.describe, Kind.ANY, (8,)),
     Action(Client.read_history, Kind.ANY, (3,)),
     Action(Client.disconnect_subscriber, Kind.ANY, (3,)),
-    Action(Client.create, WRITTEN, (10,)),
+    Action(Client.create, WRITTEN | Kind.EXPIRING, (10,)),
     Action(Client.close, WRITTEN, (1, 3, 6)),
     Action(Client.change_options, WRITTEN, (4,)),
-    Action(Client.publish, WRITTEN, (30,)),
-    Action(Client.publish_value, WRITTEN, (5,)),
+    Action(Client.publish, WRITTEN | Kind.EXPIRING, (30,)),
+    Action(Client.publish_with_neighbors, WRITTEN | Kind.EXPIRING, (3, 10)),
+    Action(Client.publish_value, WRITTEN | Kind.EXPIRING, (5,)),
     Action(Client.schedule, Kind.SHARED, (5,)),
     Action(Client.create_group, Kind.SHARED, (3,)),
     Action(Client.delete_group, Kind.SHARED, (1,)),

@@ -59,6 +59,13 @@ def lock_table(round: Round, machine: FaultyMachine, random: Random) -> None:
     round.case.sql(f"BEGIN; LOCK headway.bus; SELECT pg_sleep({seconds}); COMMIT")
 
 
+def lock_row(round: Round, machine: FaultyMachine, random: Random) -> None:
+    """A shared commit has to leave this bus out."""
+    name, seconds = random.choice(round.buses).name, random.choice([0.1, 0.5, 1.5])
+    row = f"SELECT FROM headway.bus WHERE name = '{name}' AND state = 'open' FOR UPDATE"
+    round.case.sql(f"BEGIN; {row}; SELECT pg_sleep({seconds}); COMMIT")
+
+
 def restart(round: Round, machine: FaultyMachine, random: Random, number: int) -> None:
     expected = 0 if number == signal.SIGTERM else -number
     with machine.process_lock:
@@ -86,5 +93,5 @@ def crash(round: Round, machine: FaultyMachine, random: Random) -> None:
 
 
 Fault = Callable[["Round", FaultyMachine, Random], None]
-DATABASE_FAULTS: list[Fault] = [cut_connections, lock_table]
+DATABASE_FAULTS: list[Fault] = [cut_connections, lock_table, lock_row]
 FAULTS: list[Fault] = [slow_disk, stalled_disk, full_disk, freeze, stop, crash, *DATABASE_FAULTS]

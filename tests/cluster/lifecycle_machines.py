@@ -14,6 +14,7 @@ import threading
 import time
 from typing import Any, NamedTuple
 
+import ageing
 from cluster_harness import Daemon, Machine, ask
 from leader_case import JobsCase
 from support import find_program
@@ -58,14 +59,26 @@ class Database:
         self.run = case.open_session()
         self.lock = threading.Lock()
 
-    def rows(self, condition: str = "true") -> list[Row]:
+    def sql(self, statement: str) -> str:
         with self.lock:
-            text = self.run(
-                "SELECT json_build_array(number, name, state, epochs[1], start, last, holder) "
-                f"FROM headway.bus WHERE {condition} ORDER BY number"
-            )
+            text = self.run(statement)
         assert "ERROR" not in text, text
+        return text
+
+    def rows(self, condition: str = "true") -> list[Row]:
+        text = self.sql(
+            "SELECT json_build_array(number, name, state, epochs[1], start, last, holder) "
+            f"FROM headway.bus WHERE {condition} ORDER BY number"
+        )
         return [Row(*json.loads(line)) for line in text.splitlines()]
+
+    def skip_day(self, name: str) -> None:
+        ageing.skip(self.sql, ageing.DAY, f"name = '{name}'")
+
+    def count_shared_commits(self) -> int:
+        """The transactions that have appended to more than one bus, as far as their rows are left."""
+        shared = "SELECT FROM headway.commit GROUP BY xmin::text HAVING count(DISTINCT bus) > 1"
+        return int(self.sql(f"SELECT count(*) FROM ({shared}) shared"))
 
 
 class FaultyMachine(Machine):

@@ -72,7 +72,10 @@ class Round:
         self.buses = [self.owned, Bus("shared1", Kind.SHARED), Bus("shared2", Kind.SHARED)]
         if plan.has_moves:
             self.buses.append(Bus("moving", Kind.MOVING))
+        self.expiring = Bus("expiring", Kind.EXPIRING)
+        self.buses.append(self.expiring)
         for bus in self.buses:
+            bus.neighbors = [each for each in self.buses[1:] if each is not bus]
             for machines in self.machines[1:2], self.machines[2:], self.machines:
                 bus.subscribers.append(Subscriber(self.history, bus, machines))
 
@@ -117,8 +120,12 @@ class Round:
         owner = Client(self.machines[0], self.owned, self.plan.random("owner"))
         # The faults of the database need the schema, which the first bus creates.
         Checker(self, self.owned).insist(owner, Client.create)
+        # A publish would create this bus without its option.
+        first = Client(self.machines[0], self.expiring, self.plan.random("expiring"))
+        Checker(self, self.expiring).insist(first, Client.create)
         clients = [self.spawn(self.act, self.plan.random(f"client {n}")) for n in range(N_CLIENTS)]
         clients.append(self.spawn(owner.live_briefly, self.is_calm))
+        clients.append(self.spawn(self.skip_days, self.plan.random("days")))
         faults = [
             self.spawn(self.disturb, self.plan.random(f"faults {n}"))
             for n in range(N_FAULTS_AT_ONCE)
@@ -135,6 +142,13 @@ class Round:
             client = Client(random.choice(self.machines), random.choice(self.buses), random)
             actions = [action for action in ACTIONS if client.bus.kind in action.kinds]
             random.choices(actions, [self.plan.weights[each] for each in actions])[0].run(client)
+
+    def skip_days(self, random: Random) -> None:
+        """Lets a bus rest or expire in the middle of its use, as one that is overdue can."""
+        while not self.is_calm.wait(random.uniform(0.2, 1.2)):
+            bus = random.choice([self.expiring, random.choice(self.buses)])
+            self.history.note("A DAY PASSES for", bus.name)
+            self.database.skip_day(bus.name)
 
     def disturb(self, random: Random) -> None:
         while self.plan.faults and not self.is_calm.wait(random.uniform(0.1, 1.2)):

@@ -76,7 +76,8 @@ class LifeCycle(JobsCase):
             command = f"scripts/run-tests.py {build}/cluster-lifecycle:LifeCycle.test_seed_{seed}"
             self.fail(f"{round.failure}\nin the round with {round.plan}\nTo repeat it: {command}")
         n_events = sum(len(bus.publishes) for bus in round.buses)
-        diagnose(f"{round.plan}: {len(round.database.rows())} buses, {n_events} events")
+        n_buses, n_shared = len(round.database.rows()), round.database.count_shared_commits()
+        diagnose(f"{round.plan}: {n_buses} buses, {n_events} events, {n_shared} shared commits")
 
 
 def choose_seeds() -> list[int]:

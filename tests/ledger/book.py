@@ -107,6 +107,10 @@ class Bus:
         return Snapshot(len(self.entries), stored, numbers_of(self.call("GET", "/values") or []))
 
 
+class ExpiringBus(Bus):
+    options = {"expireSeconds": 3600}
+
+
 class ReservingBus(Bus):
     """Only a third principal floods it, on a topic of its own.
 

@@ -7,7 +7,8 @@ import shutil
 import signal
 from collections.abc import Callable
 
-from book import KEEP_BYTES, Bus, ReservingBus
+from book import KEEP_BYTES, Bus, ExpiringBus, ReservingBus
+from cluster import ageing
 from world import Machine
 
 STORAGES = ("memory", "durable", "cluster")
@@ -50,6 +51,24 @@ def recreate(world):
         bus.close()
     for bus in world.buses:
         bus.create()
+
+
+def expire(world):
+    """Connected clients do not save the buses, because one that is overdue can close despite a use."""
+    sql = functools.partial(world.setup.postgresql.sql, database=world.database)
+    epochs = {bus: bus.create()["epoch"] for bus in world.buses}
+    # A publisher may create its bus again at once, and that one has to stay.
+    present = f"number <= {sql('SELECT max(number) FROM headway.bus')}"
+
+    def have_expired():
+        ageing.skip(sql, ageing.DAY, present)
+        return not sql(f"SELECT 1 FROM headway.bus WHERE state = 'open' AND {present}")
+
+    def is_gone(bus):
+        return (bus.call("GET") or {}).get("epoch") != epochs[bus]
+
+    world.loop.until(have_expired, "the buses have expired")
+    world.loop.until(lambda: all(map(is_gone, world.buses)), "headwayd has closed the buses")
 
 
 def move(world):
@@ -173,6 +192,9 @@ DISRUPTIONS = {
         blinds=("memory", "durable"),
     ),
     "recreate": Disruption(recreate, blinds=STORAGES, ends_streams=True),
+    "expire": Disruption(
+        expire, storages=("cluster",), blinds=("cluster",), bus=ExpiringBus, ends_streams=True
+    ),
     "move": Disruption(move),
     "backup": Disruption(restore, prepare=back_up, blinds=STORAGES),
     "flood": Disruption(flood),

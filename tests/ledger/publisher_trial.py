@@ -3,7 +3,6 @@
 import collections
 import math
 
-from book import Bus
 from gate import Gate
 from publisher_clients import Program, run_node
 from publisher_judge import REPORTS_MAX, Facts, count_silent, judge
@@ -22,7 +21,7 @@ class PublisherTrial:
     def __init__(self, world, cells):
         self.world, self.loop = world, world.loop
         self.disruption = OBSTACLES[cells[0].disruption]
-        self.bus = Bus(
+        self.bus = self.disruption.bus(
             world, self.bus_name(cells[0]), ring_size=(2 + REPORTS_MAX) * AFTER * len(cells)
         )
         self.gates = {}
