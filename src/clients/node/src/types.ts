@@ -227,7 +227,7 @@ export interface BusOptions {
   whenFull?: 'drop' | 'refuse';
   keepBytes?: number;
   keepSeconds?: number;
-  /** Closes the bus when it has been unused for this long. Not for cluster buses. */
+  /** Closes the bus when it has been unused for this long. */
   expireSeconds?: number;
   ringSize?: number;
   ringMaxBytes?: number;
