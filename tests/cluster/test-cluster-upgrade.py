@@ -268,17 +268,24 @@ class Upgrade07Test(Upgrade06Test):
                WHERE pronamespace = 'headway'::regnamespace"""
         )
 
-    def test_it_gets_the_current_functions_despite_an_open_transaction(self):
+    def test_it_gets_the_current_functions_after_an_open_transaction(self):
         old = self.read_functions()
         application = self.open_session()
         application("BEGIN; SELECT headway.publish('inbox', 'third', '3')")
-        application("LOCK headway.bus, headway.commit, headway.inbox IN ROW EXCLUSIVE MODE")
-        self.join(machine := self.machine("a"), ["inbox"])
+        machine = self.machine("a")
+        wait_until(
+            lambda: machine.request("PUT", "/bus/inbox", {"storage": "cluster"})[0] < 300, "the bus"
+        )
+        self.assertIn("given way", machine.daemon.errors())
+        self.assertEqual(self.sql("SELECT tables FROM headway.revision"), "10")
+        self.assertEqual(application("SELECT headway.publish('inbox', 'fourth', '4'); COMMIT"), "")
+        self.join(machine, ["inbox"])
+        wait_until(lambda: self.call("GET", "inbox")["lastEventId"] == 4, "the rows")
+        machine.stop()
+        machine.start()
+        wait_until(lambda: self.sql("SELECT tables FROM headway.revision") != "10", "the migration")
         self.assert_migrated()
         migrated = self.read_functions()
-        self.assertEqual(application("SELECT headway.publish('inbox', 'fourth', '4'); COMMIT"), "")
-        wait_until(lambda: self.call("GET", "inbox")["lastEventId"] == 4, "the rows")
-        self.assertNotRegex(machine.daemon.errors(), "given way|out of date")
         machine.stop()
         self.sql("DROP SCHEMA headway CASCADE")
         self.run_file(SCRIPT)
@@ -334,6 +341,16 @@ class ExpiryCase(JobsCase):
 
 
 class OldSchemaTest(ExpiryCase):
+    def test_an_update_of_only_the_functions_waits_for_no_transaction(self):
+        self.assertEqual(self.run_file(SCRIPT).stderr, b"")
+        newest = self.sql("SELECT * FROM headway.revision")
+        self.sql("UPDATE headway.revision SET functions = functions - 1")
+        application = self.open_session()
+        application("BEGIN; LOCK headway.bus, headway.commit, headway.inbox IN ROW EXCLUSIVE MODE")
+        machine = self.machine("a").join()
+        self.assertEqual(self.sql("SELECT * FROM headway.revision"), newest)
+        self.assertNotRegex(machine.daemon.errors(), "given way|out of date")
+
     def test_expire_seconds_is_accepted_and_takes_effect_after_the_migration(self):
         self.assertEqual(self.run_file(HERE / "schema-10-0.7.0.sql").stderr, b"")
         machine = self.machine("a", self.add_user("lodger")).join(expireSeconds=3600)
