@@ -155,9 +155,10 @@ append_variable (GString *line, const char *name, const char *value, GError **er
   return TRUE;
 }
 
-/* Appends the executable for ExecStart=. systemd refuses control characters, quotes, backslashes,
- * "$" and invalid UTF-8 in the name of an executable, but not in an argument. So such a path is
- * passed to a shell, which executes it. */
+/* Appends the executable for ExecStart=. systemd refuses control characters, quotes and
+ * backslashes in the name of an executable, but not in an argument. It accepts "$" there, but does
+ * not turn "$$" back into "$" as it does in an argument. So a path with any of these is passed to a
+ * shell, which executes it. As a precaution, so is a path that is not valid UTF-8. */
 static void
 append_program (GString *line, const char *path)
 {

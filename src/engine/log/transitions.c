@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* The functions through which other folders change a log, as its bus goes through its life cycle
- * and as the state of its store changes. Only src/engine/log assigns to the members of a log. */
+ * and as the state of its store changes. Other folders assign directly only to the members `jobs`
+ * and `cluster` of a log, which hold the state of its groups and of its place in a cluster. */
 #include "config.h"
 
 #include "engine/log/log.h"
