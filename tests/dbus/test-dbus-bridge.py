@@ -818,5 +818,63 @@ class AnyServiceTest(BridgeCase):
         self.assertIn("no bus", self.log.read_text())
 
 
+class RecipesTest(BridgeCase):
+    def start_recipe(self, heading: str) -> list[str]:
+        """Starts the bridge of that section of docs/bridge.md, and returns its script's command."""
+        page = (HERE.parents[1] / "docs" / "bridge.md").read_text("utf-8")
+        bridge, script, *_ = re.findall(r"(?s)```sh\n(.*?)```", page.split(f"### {heading}\n")[1])
+        _, _, self.bus, *words = shlex.split(bridge)
+        self.start_bridge(*words)
+        self.environment["PATH"] = f'{os.path.dirname(os.environ["HEADWAY"])}:{os.defpath}'
+        return ["sh", "-c", script]
+
+    def test_a_path_that_arrives_as_an_array_of_bytes(self) -> None:
+        name, paths = "org.freedesktop.UDisks2", [b"/mnt", "/media/Jörg 1".encode(), b"/media/\xff"]
+        objects = {
+            f"/org/freedesktop/UDisks2/block_devices/{device}": {
+                f"{name}.Filesystem": {"MountPoints": V("aay", [path + b"\0" for path in mounts])}
+            }
+            for device, mounts in (("sda1", paths[:2]), ("sda2", []), ("sdb1", paths[2:]))
+        }
+        self.service(name, objects, self.system_bus.address).start()
+        command = self.start_recipe("A path that arrives as an array of bytes")
+        self.expect(lambda: len(self.values()), len(objects), PATIENCE)
+        output = subprocess.check_output(command, env=self.environment, timeout=PATIENCE)
+        self.assertCountEqual(output.splitlines(), paths)
+
+    @needs("busctl", "jq")
+    def test_the_present_value_of_a_setting_of_the_portal(self) -> None:
+        path, interface = "/org/freedesktop/portal/desktop", "org.freedesktop.portal.Settings"
+        namespace, settings = "org.freedesktop.appearance", {"color-scheme": V("u", 1)}
+
+        def start_portal() -> Service:
+            objects = {path: {interface: {"version": V("u", 2)}}}
+            portal = self.service("org.freedesktop.portal.Desktop", objects)
+            portal.methods["ReadAll"] = lambda: V("(a{sa{sv}})", ({namespace: settings},))
+            return portal.start()
+
+        def expect_scheme(wanted: int) -> None:
+            self.expect(lambda: self.values().get("color-scheme"), wanted, PATIENCE)
+
+        portal = start_portal()
+        command = self.start_recipe("The present value of a portal's setting")
+        script = subprocess.Popen(command, env=self.environment, start_new_session=True)
+        self.addCleanup(script.wait)
+        self.addCleanup(os.killpg, script.pid, signal.SIGKILL)
+        expect_scheme(1)
+
+        settings["color-scheme"] = V("u", 2)
+        portal.emit(
+            path, interface, "SettingChanged", "(ssv)", namespace, "color-scheme", V("u", 2)
+        )
+        expect_scheme(2)
+
+        portal.stop()
+        self.expect(lambda: "Desktop.desktop.Settings" in self.values(), False, PATIENCE)
+        settings["color-scheme"] = V("u", 0)
+        start_portal()
+        expect_scheme(0)
+
+
 if __name__ == "__main__":
     main()
