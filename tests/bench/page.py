@@ -42,19 +42,24 @@ DELIVERIES = ("deliveries_per_s", "deliveries/s")
 EVENTS = ("events_per_s", "events/s")
 JOBS = ("jobs_per_s", "jobs/s")
 PACKAGES = (("Python", "python", python_jobs.CELERY), ("Node.js", "node", node_jobs.PEERS))
-COSTS: list[tuple[str, str, str, str | tuple[str, ...]]] = [
-    ("CPU time of `publish()` in C to one subscriber", "publish", "headway", "gdbus"),
-    ("The same in a burst of `publish_async()`", "burst", "headway", "gdbus"),
-    ("CPU time of `publish()` to one user of `StartSignals`", "publish", "start-signals", "sd-bus"),
-    ("CPU time of `publish()` in PyGObject", "pygobject", "headway", "redis-py"),
-    ("CPU time of `publish()` in the Python package", "python", "headway", "redis-py"),
-    ("The same with `await publish()`", "await", "headway", "redis-py"),
-    ("CPU time of a durable `publish()`", "durable", "headway", REDIS_KINDS),
-    ("The same in a durable burst of `publish_async()`", "durable-burst", "headway", REDIS_KINDS),
-    ("CPU time of `publish()` to 100 subscribers", "subscribers", "headway", "sd-bus"),
-    ("The same to subscribers that use `StartSignals`", "subscribers", "start-signals", "sd-bus"),
-    ("CPU time per event of a burst to the Python package", "asyncio", "headway", "redis-py"),
-    ("CPU time of the server for each of 16 000 returning pages", "pages", "headway", "nchan"),
+COSTS: list[tuple[str, str, str, list[str | tuple[str, ...]]]] = [
+    ("CPU time of `publish()` in C to one subscriber", "publish", "headway", ["gdbus", "sd-bus"]),
+    ("The same in a burst of `publish_async()`", "burst", "headway", ["gdbus"]),
+    (
+        "CPU time of `publish()` to one user of `StartSignals`",
+        "publish",
+        "start-signals",
+        ["sd-bus"],
+    ),
+    ("CPU time of `publish()` in PyGObject", "pygobject", "headway", ["redis-py"]),
+    ("CPU time of `publish()` in the Python package", "python", "headway", ["redis-py"]),
+    ("The same with `await publish()`", "await", "headway", ["redis-py"]),
+    ("CPU time of a durable `publish()`", "durable", "headway", [REDIS_KINDS]),
+    ("The same in a durable burst of `publish_async()`", "durable-burst", "headway", [REDIS_KINDS]),
+    ("CPU time of `publish()` to 100 subscribers", "subscribers", "headway", ["gdbus", "sd-bus"]),
+    ("The same to subscribers that use `StartSignals`", "subscribers", "start-signals", ["sd-bus"]),
+    ("CPU time per event of a burst to the Python package", "asyncio", "headway", ["redis-py"]),
+    ("CPU time of the server for each of 16 000 returning pages", "pages", "headway", ["nchan"]),
 ]
 SUMMARY = [
     Figure(
@@ -133,10 +138,7 @@ SUMMARY = [
         for name in ("dbus-daemon", "dbus-broker")
     ),
     Figure("CPU time of one awaited `Publish` from sd-bus", "cost-call", "cpu_us", "µs", "headway"),
-    *(
-        Figure(work, f"cost-{row}", "cpu_us", "µs", ours, [peers])
-        for work, row, ours, peers in COSTS
-    ),
+    *(Figure(work, f"cost-{row}", "cpu_us", "µs", ours, peers) for work, row, ours, peers in COSTS),
     *(
         Figure(
             f"Durable bus, {who} for each sync",
@@ -534,14 +536,19 @@ def with_machines(body: list[list[str]]) -> str:
 
 
 def headlines(performance: str) -> str:
-    """Quotes the medians of Headway and of its first peer from the text of docs/performance.md."""
+    """Quotes the medians of Headway and of its peers from the text of docs/performance.md.
+
+    The raw-* programs are left out, because they are limits of the kernel and not alternatives.
+    """
+
+    def medians(cell: str) -> str:
+        parts = [part.partition(" (")[0] for part in cell.split("; ")]
+        return "; ".join(part for part in parts if not part.startswith("raw-"))
+
     lines = read_tables(performance)
     return table(
         ["workload", "Headway", "compared with"],
-        [
-            [name, *(cell.partition(" (")[0] for cell in lines[work][1:3])]
-            for work, name in HEADLINES.items()
-        ],
+        [[name, *map(medians, lines[work][1:3])] for work, name in HEADLINES.items()],
     )
 
 

@@ -226,7 +226,8 @@ def call_rows():
     yield row('durable-burst', 'a durable burst of `publish_async()`', 4.5, run(on_disk, 'async'), synced('xadd-pipelined'))
     yield row('subscribers', 'single events to 100 subscribers', 1.3, run(DefaultHeadway, 'library', 'library', **many),
               {'sd-bus': run(Broker, 'sd-bus', 'sd-bus', **many)},
-              {'start-signals': run(DefaultHeadway, 'library', 'start-signals', **many)})
+              {'start-signals': run(DefaultHeadway, 'library', 'start-signals', **many),
+               'gdbus': run(Broker, 'gdbus', 'gdbus', **many)})
     yield row('asyncio', 'a burst to the Python package on asyncio', 1.5, run(DefaultHeadway, 'publisher', 'package'),
               {'redis-py': run(LocalRedis, 'redis', 'redis-py')})
     yield row('pages', '16 000 pages that reconnect', 3, crowd.of_headway, {'nchan': crowd.of_nchan}, columns=())

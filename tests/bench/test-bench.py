@@ -209,7 +209,7 @@ def the_page(_build):
                  (True, True)) +
             same((delay in text, 'a killed worker runs again | 7.0 s | pg-boss 1.2: 7.0;' in text), (True, True)) +
             same('a bus each, written to the disk for one event | 7.0 B (7.0 to 7.0) | Redis 1.2: 7.0 (7.0 to 7.0) |' in text, True) +
-            same('without an idempotency key | 7.0 B' in text, True) + same(max(n_prose, 135), 135) +
+            same('without an idempotency key | 7.0 B' in text, True) + same(max(n_prose, 143), 143) +
             same([line[4:] for line in text.splitlines() if line.startswith('### ')], list(page.HEADINGS.values())))
 
 
@@ -217,6 +217,14 @@ def the_readme_quotes_the_page(_build: str) -> list[str]:
     root = os.path.dirname(os.path.dirname(HERE))
     table = page.headlines(tap.read(root, 'docs/performance.md'))
     return [] if table in tap.read(root, 'README.md') else [f'README.md lacks:\n{table}']
+
+
+def the_readme_has_both_peers_of_publish(_build: str) -> list[str]:
+    lines = page.read_tables(published(invented_results())[1])
+    both = 'GDBus broadcast on dbus-broker 1.2: 7.0; sd-bus broadcast on dbus-broker 1.2: 7.0'
+    wanted = {'Total CPU time of `publish()`, one subscriber': both, 'The same, 100 subscribers': both,
+              'SSE to 1000 subscribers': 'Nchan 1.2 on nginx 1.2: 7.0'}
+    return same({work: lines[work][2] for work in wanted}, wanted)
 
 
 def only_sound_results_are_published(_build: str) -> list[str]:
@@ -313,7 +321,7 @@ def main(build):
     out = tap.Tap()
     checks = [goals, peers_that_are_missing, dirty_runs, medians, goals_compare_what_ran_in_the_same_round, arguments_that_mean_nothing,
               the_page, only_sound_results_are_published, an_update_changes_only_its_rows, two_digits,
-              the_readme_quotes_the_page, the_newest_redis_and_valkey_are_found,
+              the_readme_quotes_the_page, the_readme_has_both_peers_of_publish, the_newest_redis_and_valkey_are_found,
               one_of_redis_and_valkey_is_enough, a_disturbed_round_is_replaced, the_threads_of_the_disk_are_no_disturbance,
               a_backlog_grows_until_it_lasts, answers_have_a_token_and_a_history, real_rows]
     # Only scripts/bench.sh installs the peers, so as in real_rows, the other checks do without them.
