@@ -90,8 +90,9 @@ class DocsTest(Case):
         with open(f"{self.files}/first/pg_hba.conf", "a", encoding="utf-8") as file:
             file.write("hostssl all clerk samenet scram-sha-256\n")
         self.sql("SELECT pg_reload_conf()")
-        self.sql(read_text(SCRIPT)
-                 + "GRANT USAGE ON SCHEMA headway TO clerk; GRANT ALL ON ALL TABLES IN SCHEMA headway TO clerk", "template1")
+        self.sql("ALTER DEFAULT PRIVILEGES REVOKE EXECUTE ON FUNCTIONS FROM PUBLIC;" + read_text(SCRIPT)
+                 + "GRANT USAGE ON SCHEMA headway TO clerk; GRANT ALL ON ALL TABLES IN SCHEMA headway TO clerk;"
+                 + "GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA headway TO clerk", "template1")
         settings = self.settings.replace("headway@", "clerk:secret@").replace("/postgres?", "/template1?")
         self.assertEqual(Machine(self, "a", settings).join().post({})["lastId"], 1)
 
