@@ -144,6 +144,14 @@ class Scenarios:
         self.ask(5)
         self.assert_shows("Done", 5)
 
+    def test_a_bus_with_other_options_still_serves_its_user(self):
+        self.start_chat()
+        self.ask(3)
+        self.assert_shows("Done", 3)
+        self.shell(f"headway set {self.bus()} --expire-seconds=90d")
+        self.ask(5)
+        self.assert_shows("Done", 5)
+
     def test_an_expired_ticket_is_replaced(self):
         self.start_chat({"600": "4"})
         self.ask_and_hold(30)

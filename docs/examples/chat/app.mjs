@@ -20,7 +20,9 @@ async function ensureBus(user, caller = client) {
   const bus = `answers.${user}`;
   // Tickets can take half of maxSubscribers, so a user can have 32 streams open.
   const options = { storage: 'persistent', expireSeconds: 30 * DAY, maxSubscribers: 64 };
-  await caller.createBus(bus, options);
+  await caller.createBus(bus, options).catch((error) => {
+    if (error.code !== 'bus_exists') throw error; // it exists with other options
+  });
   return bus;
 }
 

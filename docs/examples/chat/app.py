@@ -24,7 +24,11 @@ def ensure_bus(user: str, caller: headway.Client = client) -> str:
     """Creates the bus that has the answers of a user, unless it exists, and returns its name."""
     bus = f"answers.{user}"
     # Tickets can take half of max_subscribers, so a user can have 32 streams open.
-    caller.create_bus(bus, storage="persistent", expire_seconds=30 * DAY, max_subscribers=64)
+    try:
+        caller.create_bus(bus, storage="persistent", expire_seconds=30 * DAY, max_subscribers=64)
+    except headway.Error as error:
+        if error.code != "bus_exists":  # it exists with other options
+            raise
     return bus
 
 
