@@ -54,6 +54,25 @@ list_used (HwCluster *self)
   return names;
 }
 
+/* Joins the cluster buses that the groups of local buses report to. The engine then counts that as
+ * a use, if the group may report there. A bus with groups is always awake. */
+static void
+seek_report_targets (HwCluster *self)
+{
+  const HwEngine *engine = self->machine.engine;
+
+  for (const GList *at = engine->activity.awake.head; at != NULL; at = at->next)
+    {
+      const HwBus *bus = ((const HwBusEntry *) at->data)->bus;
+      guint n;
+
+      for (HwGroup *const *groups = hw_bus_get_groups (bus, &n); n > 0; n--, groups++)
+        if (!hw_log_is_in_cluster (bus->log) && hw_group_get_reporter (*groups) != NULL &&
+            !g_hash_table_contains (engine->entries, hw_group_get_options (*groups)->report_to))
+          hw_lookups_add (&self->lookups, hw_group_get_options (*groups)->report_to);
+    }
+}
+
 HwQuery *
 hw_cluster_ask_look (HwCluster *self)
 {
@@ -62,6 +81,7 @@ hw_cluster_ask_look (HwCluster *self)
   self->next_look_us = g_get_monotonic_time () + HW_CLUSTER_LOOK_US;
   if (self->machine.revision < HW_SCHEMA_REVISION_EXPIRY)
     return query;
+  seek_report_targets (self);
   hw_query_add_number (query, needs_all_names (self));
   hw_query_add_string (query, list_used (self), FALSE);
   self->machine.has_new_local_bus = FALSE;

@@ -202,6 +202,22 @@ class ExpiryTest(UnusedCase):
         self.advance(DAY // 2)
         self.assertEqual(self.list_open(), used | kept)
 
+    def test_a_local_group_keeps_a_bus_that_its_machine_has_not_joined(self) -> None:
+        a, b = self.machine("a"), self.machine("b")
+        self.create(a, "target", "other")
+        self.settle(a)
+        self.advance(DAY * 3 // 4)
+        b.call("PUT", "", {"storage": "local"}, 201)
+        b.call("PUT", "/groups/g", {"reportTo": "target"}, 201)
+
+        def is_reported() -> bool:
+            self.let_report(b)
+            return "target" in self.list_open("last_used > now() - interval '1 h'")
+
+        wait_until(is_reported, "the use")
+        self.advance(DAY // 2)
+        self.assertEqual(self.list_open(), {"target"})
+
     def test_a_restart_and_a_reconnect_are_no_use(self) -> None:
         a, b = self.pair(expireSeconds=DAY)
         self.settle(a, b)
