@@ -166,6 +166,8 @@ hw_cluster_take_look (HwCluster *self, const PGresult *result)
 
       hw_cluster_hear (self, at.text, is_stale ? G_MAXUINT64 : at.id);
     }
+  for (HwAnswer at = { result, "expired" }; hw_answer_next (&at);)
+    hw_cluster_hear (self, at.text, G_MAXUINT64);
   /* The schema of version 0.3 does not report its revision here, which is
    * HW_SCHEMA_REVISION_JOBS. */
   self->has_new_schema = self->machine.revision < HW_SCHEMA_REVISION && hw_answer_next (&schema) &&

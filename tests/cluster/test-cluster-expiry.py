@@ -174,6 +174,20 @@ class ExpiryTest(UnusedCase):
         self.assertEqual(self.list_open(), {"lasting"})
         self.assertEqual(self.sql("SELECT count(*) FROM headway.commit"), "0")
 
+    def test_the_machine_that_expires_a_bus_learns_of_it(self) -> None:
+        a = self.machine("a").join(expireSeconds=DAY)
+        a.post({})
+        self.settle(a)
+        self.sql(
+            f"""{LOCK} UPDATE headway.bus SET last_used = last_used - interval '2 d', alarm = now()
+                WHERE name = 'jobs'"""
+        )
+        # A machine ignores the notifications of its own connection.
+        self.let_report(a)
+        self.assertEqual(self.list_open(), set())
+        self.wait_until_gone(a)
+        self.assertEqual(a.post({})["lastId"], 3)
+
     def test_what_counts_as_a_use(self) -> None:
         a, b = self.machine("a"), self.machine("b")
         used = {"read", "published", "created", "joined", "changed", "stopped"}

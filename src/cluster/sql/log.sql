@@ -776,8 +776,10 @@ BEGIN
     UPDATE headway.older_look SET looked = headway.expiry_clock() WHERE ctid = (SELECT ctid FROM headway.older_look FOR UPDATE SKIP LOCKED);
   END IF;
   RETURN NEXT headway.say('leads', (SELECT tables FROM headway.revision), 0);
-  RETURN QUERY SELECT a.* FROM headway.list_buses() o, headway.say('bus', o.last, o.first, o.name) a
-               WHERE o.state = 'open';
+  -- The caller ignores its own notifications, so it is told of the buses that this call has closed.
+  RETURN QUERY SELECT a.* FROM headway.list_buses() o,
+                 headway.say(CASE o.state WHEN 'open' THEN 'bus' ELSE 'expired' END, o.last, o.first, o.name) a
+               WHERE o.state = 'open' OR (o.has_expired AND o.touched = now());
   IF lists_resting THEN
     RETURN QUERY SELECT a.* FROM headway.bus o, headway.say('bus', o.last, o.first, o.name) a
                  WHERE o.alarm IS NOT NULL AND o.state = 'open' ORDER BY o.alarm;

@@ -128,6 +128,7 @@ BEGIN
     --   reused     the same           place of the batch in the append
     --   more                                       look() has left expired rows
     --   locked                                     name of a bus whose use look() could not record
+    --   expired                                    name of a bus that look() has closed
     --   record                                     name; `envelopes` has the text
     --   leads      revision.tables                 from look(); a schema without this kind has no leaders
     --   full                                       append() has reached twice keep-bytes
