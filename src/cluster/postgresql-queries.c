@@ -60,7 +60,8 @@ ask_read (HwCluster *self)
   return query;
 }
 
-/* Whether @member can only append, follow, or enter its bus again, and its leader has no query. */
+/* Whether @member can only append, follow, or enter its bus again, and its leader has no query. An
+ * append that is repeated after a break goes alone, because it may have caused the break. */
 static gboolean
 may_share (const HwMember *member)
 {
@@ -68,6 +69,7 @@ may_share (const HwMember *member)
 
   return member->machine->revision >= HW_SCHEMA_REVISION_EXPIRY &&
          member->step == HW_MEMBER_FOLLOWING && member->done == NULL &&
+         (member->must_enter || member->asked != HW_QUERY_ENTER || member->sent.weight == 0) &&
          leader->step == HW_LEADER_NONE && leader->claim == HW_CLAIM_NONE && !leader->wants_mark;
 }
 

@@ -120,6 +120,18 @@ class SharingTest(ClusterCase):
         self.assertEqual(self.finish(publishes), [200, 422, 200, 410, 200])
         self.assertEqual(self.count("commit"), 4)
 
+    def test_an_error_of_one_bus_does_not_keep_undoing_the_other_appends(self) -> None:
+        a = self.machine("a")
+        names = self.create(a, 5)
+        broken = self.sql(f"SELECT number FROM headway.bus WHERE name = '{names[2]}'")
+        self.sql(f"ALTER TABLE headway.commit ADD CONSTRAINT broken CHECK (bus <> {broken})")
+        with self.together(a):
+            publishes = [self.send(a, name) for name in names]
+        self.assertEqual(self.finish(publishes[:2] + publishes[3:]), [200] * 4)
+        self.sql("ALTER TABLE headway.commit DROP CONSTRAINT broken")
+        self.assertEqual(self.finish(publishes[2:3]), [200])
+        self.assertEqual(self.count("commit"), 5)
+
     def test_a_locked_bus_is_skipped_and_then_appends_alone(self) -> None:
         a = self.machine("a")
         names = self.create(a, 5)
