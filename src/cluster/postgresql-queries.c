@@ -74,8 +74,8 @@ may_share (const HwMember *member)
 }
 
 /* Returns: (transfer full) (nullable): the query of the member in @link, which then goes to the end
- * of the queue. A member without a query keeps its place, and only such a member becomes idle,
- * however long the others have waited for their turn. */
+ * of the queue. A member without a query keeps its place, and only such a member becomes idle
+ * here, however long the others have waited for their turn. */
 static HwQuery *
 ask_member (HwCluster *self, GList *link, gboolean is_shared)
 {
@@ -139,6 +139,14 @@ ask_some (HwCluster *self, gboolean asks_all, HwMember **asker)
       gboolean shares;
       HwQuery *query;
 
+      /* A takeover that no caller waits for counts as idle, so that the others come first. */
+      if (member->leader->claim != HW_CLAIM_NONE && member->leader->n_unsent == 0 &&
+          member->sent.weight == 0 && !member->is_behind &&
+          !g_hash_table_contains (self->machine.turns.by_log, member->log))
+        {
+          member->active_until_us = 0;
+          self->must_ask_all = TRUE;
+        }
       if (!asks_all && member->active_until_us == 0)
         continue;
       shares = next != NULL && self->n_pending == 0 && !self->has_skipped && may_share (member);

@@ -39,7 +39,7 @@ class SharingTest(ClusterCase):
     def lock(self, bus: str) -> Iterator[None]:
         command = [f"{PROGRAMS}/psql", "-XqAt", self.servers.first.address()]
         with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as psql:
-            query = f"BEGIN; SELECT 1 FROM headway.bus WHERE name = '{bus}' FOR UPDATE;\n"
+            query = f"BEGIN; SELECT 1 FROM headway.bus WHERE name LIKE '{bus}' FOR UPDATE;\n"
             psql.stdin.write(query.encode())
             psql.stdin.flush()
             psql.stdout.readline()
@@ -187,6 +187,32 @@ class SharingTest(ClusterCase):
         self.assertEqual(self.finish(publishes), [200] * 86)
         last = "SELECT bus FROM headway.commit ORDER BY xmin::text::bigint DESC LIMIT 1"
         self.assertIn(self.sql(f"SELECT name FROM headway.bus WHERE number = ({last})"), names)
+
+    def test_the_buses_that_callers_wait_for_are_taken_over_first(self) -> None:
+        a = self.machine("a")
+        names = self.create(a, 20)
+        for name in names:
+            self.assertEqual(a.request("PUT", f"/bus/{name}/groups/g", {})[0], 201)
+        self.sql(
+            "CREATE TABLE headway.turns (place serial, name text);"
+            "CREATE FUNCTION headway.note() RETURNS trigger LANGUAGE plpgsql AS"
+            " 'BEGIN INSERT INTO headway.turns (name) VALUES (NEW.name); RETURN NULL; END';"
+            "CREATE TRIGGER note AFTER UPDATE ON headway.bus FOR EACH ROW"
+            " WHEN (NEW.term <> coalesce(OLD.term, '') OR NEW.last > OLD.last)"
+            " EXECUTE FUNCTION headway.note()"
+        )
+        with self.lock("user.%"):
+            self.sql(f"SELECT pg_terminate_backend(pid, 10000) {OURS}")
+            self.wait_in_database("wait_event_type = 'Lock'")
+            take = self.enterContext(contextlib.closing(a.daemon.http()))
+            headers = {"Content-Type": "application/json"}
+            take.request("POST", f"/bus/{names[-1]}/groups/g/take", '{"waitMs": 0}', headers)
+            publish = self.send(a, names[-2])
+            a.request("GET", "/bus/gate")
+        self.assertEqual(self.finish([take, publish]), [200, 200])
+        turns = "SELECT name FROM headway.turns ORDER BY place"
+        wait_until(lambda: set(self.sql(turns).split()) == set(names), "all takeovers")
+        self.assertLessEqual(set(names[-2:]), set(self.sql(turns).split()[:10]))
 
     def test_buses_enter_together_after_a_restart_and_a_reconnect(self) -> None:
         a = self.machine("a")
