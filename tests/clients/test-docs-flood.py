@@ -22,13 +22,33 @@ USERS, ACTIVE, STREAMS, QUESTIONS = (500, 50, 7500, 3000) if IS_LONG else (20, 5
 WORDS = 50 if IS_LONG else 10
 ENDLESS = 10**9
 ABANDONED = 2000 if IS_LONG else 200
-FLOODER = "flooder"
+# nginx applies no limit to a key that is longer than 255 bytes.
+LONG_LOGIN = "x" * 300
+FLOODER = "flöder@example.com"
 # The application takes each of these cookies for that of the flooder.
 COOKIES = [
     f"chat_user={FLOODER}",
-    f"chat_user={FLOODER}!1",
+    f"chat_user={FLOODER} 1",
+    f"chat_user={FLOODER}\t1",
+    f"chat_user={FLOODER};1",
+    f"chat_user=; chat_user={FLOODER}",
     f"my-chat_user={FLOODER}",
     f"CHAT_USER=other; chat_user={FLOODER}",
+]
+LOGINS = [
+    "alice@example.com",
+    "alice@example.org",
+    "jörg",
+    "jürgen",
+    "voilà1",  # The last byte of "à" is a space in Latin-1.
+    "voilà2",
+    "headway",
+    "bob",
+    "bob.1",
+    "Bob",
+    "*",
+    f"{LONG_LOGIN}1",
+    f"{LONG_LOGIN}2",
 ]
 ALL_FLOODS = [
     "small events",
@@ -236,6 +256,9 @@ class FloodOnCluster(OnCluster):
     def query(self, part):
         return self.database.first.sql(example("sql", part, page="streaming.md"))
 
+    def bus_of(self, login):
+        return asyncio.run(self.site.call(login, "list"))[0]["bus"]
+
     def list_largest_buses(self):
         rows = (line.split("|") for line in self.query("headway.bus").splitlines())
         return {name: int(size) for name, size in rows}
@@ -244,23 +267,90 @@ class FloodOnCluster(OnCluster):
     def test_all_others_get_their_answers_although_a_machine_is_killed(self):
         self.start_cluster()
         self.assertEqual(self.visit(self.run_floods(ALL_FLOODS)), {})
-        info = json.loads(self.shell("headway info answers.user0 --json"))
+        info = json.loads(self.shell(f"headway info {self.bus_of('user0')} --json"))
         self.assertEqual((info["storage"], info["expireSeconds"]), ("cluster", 30 * 86_400))
 
         # The queries of the manual show the flood, and the effect of closing its bus.
         self.assertRegex(self.query("pg_class"), r"^\d+ [kMG]B$")
         name, size = next(iter(self.list_largest_buses().items()))
-        self.assertEqual(name, f"answers.{FLOODER}")
+        self.assertEqual(name, self.bus_of(FLOODER))
         self.assertAlmostEqual(size, KEEP_BYTES, delta=KEEP_BYTES / 2)
         self.shell(f"headway wait questions || true; headway wait outcomes; headway close {name}")
         self.assertNotIn(name, self.list_largest_buses())
 
 
-class NodeTest(OnOneMachine, VisitorCase):
+class Logins:
+    """Neither the login of a user nor a report that cannot be passed on affects the others."""
+
+    async def check_login(self, login):
+        answer = await self.site.call(login, "ask", "2")
+        self.assertTrue(answer, login)
+        self.assertRegex(answer["topic"], r"^[0-9a-f]{32}\.\d+$")
+        self.assertEqual(await self.site.read(login, answer), ["1", "2"], login)
+        self.assertEqual(await self.site.call(login, "list"), [answer])
+        self.buses.add(answer["bus"])
+
+    async def check_logins(self):
+        await asyncio.wait_for(for_each(LOGINS, 5, self.check_login), 2 * harness.PATIENCE)
+        self.assertEqual(len(self.buses), len(LOGINS))
+
+        # A stopped application answers nothing, so the only answer is the refusal of nginx.
+        with contextlib.ExitStack() as stack:
+            os.killpg(self.app.process.pid, signal.SIGSTOP)
+            stack.callback(os.killpg, self.app.process.pid, signal.SIGCONT)
+            statuses = []
+            for _ in range(41):
+                reader, writer = await self.site.begin("POST /api/list", f"chat_user={LONG_LOGIN}")
+                stack.callback(writer.close)
+                statuses.append(read_status(reader))
+            self.assertEqual(
+                await next(asyncio.as_completed(statuses, timeout=harness.PATIENCE)), 503
+            )
+
+    def test_any_login_has_its_own_answers_and_a_limit(self):
+        self.start_chat()
+        self.buses = set()
+        self.visit(self.check_logins())
+
+    def wait_group(self, bus, **counts):
+        def has_counts():
+            (group,) = json.loads(self.shell(f"headway group list {bus} --json"))
+            return counts.items() <= group.items()
+
+        harness.wait_for(has_counts, f"{counts} in {bus}")
+
+    def test_the_relay_drops_a_report_that_is_refused_for_good(self):
+        self.start_chat()
+        # These jobs fail. The first report gets a reserved topic, and the second an invalid bus.
+        self.shell("headway pub questions headway {}; headway pub questions a@b {}")
+        self.wait_group("questions", failed=0, discarded=2)
+        self.wait_group("outcomes", waiting=0, inFlight=0, retrying=0, failed=0)
+        for line in "dropped the report of job 1", "dropped the report of job 2":
+            harness.wait_for(lambda line=line: line in str(self.app.errors), line)
+
+    def test_the_relay_retries_any_other_report(self):
+        self.shell(commands("group create", {"publish,subscribe,manage": "subscribe,manage"}))
+        self.start_site(self.headwayd.port)
+        self.shell("headway group set outcomes relay --retry-delay=1h")
+        self.shell("headway pub questions ann {}")
+        self.wait_group("outcomes", retrying=1)
+        self.app.kill()
+        self.app.wait_exit()
+        self.shell(
+            "headway token create mended --allow='work outcomes' "
+            "--allow='manage questions' --allow='publish,manage answers*' > web.token"
+        )
+        self.start(*self.command("app"))
+        self.shell("headway retry outcomes --state=retrying")
+        self.wait_group("questions", failed=0, discarded=1)
+        self.assertIn("job_failed", self.shell("headway log answers.ann --json"))
+
+
+class NodeTest(Logins, OnOneMachine, VisitorCase):
     language = "node"
 
 
-class PythonTest(OnOneMachine, VisitorCase):
+class PythonTest(Logins, OnOneMachine, VisitorCase):
     language = "python3"
 
 

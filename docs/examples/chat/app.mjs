@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 // The back end of the chat in docs/streaming.md. Pages read the answers from headwayd.
-import { randomUUID } from 'node:crypto';
+import { createHash, randomUUID } from 'node:crypto';
 import { createServer } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { Client } from 'headway-client';
@@ -14,6 +14,11 @@ const client = new Client();
 const relayClient = new Client(); // so that outcomes do not wait behind the calls of visitors
 const answers = new Map(); // by user; a stand-in for your database
 const latestCalls = new Map(); // by user
+
+/** A login can have any characters, so buses and topics get this id instead. */
+function userId(login) {
+  return createHash('sha256').update(login).digest('hex').slice(0, 32);
+}
 
 /** Creates the bus that has the answers of a user, unless it exists, and returns its name. */
 async function ensureBus(user, caller = client) {
@@ -72,16 +77,24 @@ function inTurn(user, call) {
 
 /** Passes the outcome of a question on to the bus of its user. */
 async function relay({ topic: user, data, event: { type } }) {
-  const bus = await ensureBus(user, relayClient);
-  await relayClient.publish(bus, `${user}.${data.id}`, data, { type });
+  try {
+    const bus = await ensureBus(user, relayClient);
+    await relayClient.publish(bus, `${user}.${data.id}`, data, { type });
+  } catch (error) {
+    const isFinal = error.status === 413 || ['invalid_name', 'invalid_topic'].includes(error.code);
+    if (!isFinal) throw error; // the group retries the report
+    console.error(`dropped the report of job ${data.id}: ${error.message}`);
+  }
   // A failed job takes room in the queue until it is discarded.
   if (type === 'job_failed') await relayClient.cancelJobs('questions', { ids: [data.id] });
 }
 
 const server = createServer(async (request, response) => {
   // A stand-in for your login: each browser is a user.
-  const user = request.headers.cookie?.match(/\bchat_user=([\w-]{1,64})/)?.[1] ?? randomUUID();
-  response.setHeader('Set-Cookie', `chat_user=${user}; HttpOnly; SameSite=Strict`);
+  const cookie = request.headers.cookie?.match(/\bchat_user=([^; \t]+)/);
+  const login = cookie?.[1] ?? randomUUID();
+  const user = userId(login);
+  if (!cookie) response.setHeader('Set-Cookie', `chat_user=${login}; HttpOnly; SameSite=Strict`);
   response.setHeader('Content-Type', 'application/json');
   try {
     const [route, body] = [`${request.method} ${request.url}`, await text(request)];

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """The back end of the chat in docs/streaming.md. Pages read the answers from headwayd."""
+import hashlib
 import json
+import logging
 import re
 import threading
 import uuid
@@ -18,6 +20,11 @@ client = headway.Client()
 relay_client = headway.Client()  # so that outcomes do not wait behind the calls of visitors
 answers: dict[str, list[dict[str, Any]]] = {}  # by user; a stand-in for your database
 locks: dict[str, threading.Lock] = {}  # by user
+
+
+def user_id(login: str) -> str:
+    """A login can have any characters, so buses and topics get this id instead."""
+    return hashlib.sha256(login.encode()).hexdigest()[:32]
 
 
 def ensure_bus(user: str, caller: headway.Client = client) -> str:
@@ -73,7 +80,13 @@ def handle(path: str, user: str, body: str) -> tuple[int, object]:
 def relay(report: headway.Job) -> None:
     """Passes the outcome of a question on to the bus of its user."""
     user, job, kind = report.topic, report.data["id"], report.event.type
-    relay_client.publish(ensure_bus(user, relay_client), f"{user}.{job}", report.data, type=kind)
+    try:
+        bus = ensure_bus(user, relay_client)
+        relay_client.publish(bus, f"{user}.{job}", report.data, type=kind)
+    except headway.Error as error:
+        if error.status != 413 and error.code not in ("invalid_name", "invalid_topic"):
+            raise  # the group retries the report
+        logging.error("dropped the report of job %s: %s", job, error)
     # A failed job takes room in the queue until it is discarded.
     if kind == "job_failed":
         relay_client.cancel_jobs("questions", [job])
@@ -82,14 +95,16 @@ def relay(report: headway.Job) -> None:
 class Handler(BaseHTTPRequestHandler):
     def do_POST(self) -> None:
         # A stand-in for your login: each browser is a user.
-        cookie = re.search(r"\bchat_user=([\w-]{1,64})", self.headers.get("Cookie", ""), re.ASCII)
-        user = cookie[1] if cookie else str(uuid.uuid4())
+        cookie = re.search(r"\bchat_user=([^; \t]+)", self.headers.get("Cookie", ""), re.ASCII)
+        login = cookie[1] if cookie else str(uuid.uuid4())
+        user = user_id(login)
         body = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode(errors="replace")
         # The client serves its calls in order, so each user gets only one place in that line.
         with locks.setdefault(user, threading.Lock()):
             status, result = handle(self.path, user, body)
         self.send_response(status)
-        self.send_header("Set-Cookie", f"chat_user={user}; HttpOnly; SameSite=Strict")
+        if not cookie:
+            self.send_header("Set-Cookie", f"chat_user={login}; HttpOnly; SameSite=Strict")
         self.send_header("Content-Type", "application/json")
         self.end_headers()
         self.wfile.write(json.dumps(result).encode())
