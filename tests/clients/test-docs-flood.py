@@ -233,15 +233,18 @@ class OnCluster(Flood):
 
     time_of_kill = "large events"
 
-    def kill_leader(self):
-        if self.machines[0].process.returncode is None:
+    def kill_leader(self, user):
+        # A job that is on its way to the worker would lose its only attempt.
+        self.unstarted.discard(user)
+        if not self.unstarted and self.machines[0].process.returncode is None:
             self.machines[0].end(signal.SIGKILL)
 
     def read(self, when, user, answer):
-        on_words = self.kill_leader if when == self.time_of_kill else None
+        on_words = (lambda: self.kill_leader(user)) if when == self.time_of_kill else None
         return self.site.read(user, answer, reconnects=True, on_words=on_words)
 
     def converse(self, when, users, count):
+        self.unstarted = set(users)
         # These answers take two seconds, so that they go on after their first words have arrived.
         return super().converse(when, users, 100 if when == self.time_of_kill else count)
 
