@@ -60,16 +60,21 @@ ask_read (HwCluster *self)
   return query;
 }
 
-/* Whether @member can only append, follow, or enter its bus again, and its leader has no query. An
- * append that is repeated after a break goes alone, because it may have caused the break. */
+/* An append that is repeated after a break may have caused it, so it goes alone and in its turn. */
+static gboolean
+repeats_append (const HwMember *member)
+{
+  return !member->must_enter && member->asked == HW_QUERY_ENTER && member->sent.weight > 0;
+}
+
+/* Whether @member can only append, follow, or enter its bus again, and its leader has no query. */
 static gboolean
 may_share (const HwMember *member)
 {
   const HwLeader *leader = member->leader;
 
   return member->machine->revision >= HW_SCHEMA_REVISION_EXPIRY &&
-         member->step == HW_MEMBER_FOLLOWING && member->done == NULL &&
-         (member->must_enter || member->asked != HW_QUERY_ENTER || member->sent.weight == 0) &&
+         member->step == HW_MEMBER_FOLLOWING && member->done == NULL && !repeats_append (member) &&
          leader->step == HW_LEADER_NONE && leader->claim == HW_CLAIM_NONE && !leader->wants_mark;
 }
 
@@ -141,7 +146,7 @@ ask_some (HwCluster *self, gboolean asks_all, HwMember **asker)
 
       /* A takeover that no caller waits for counts as idle, so that the others come first. */
       if (member->leader->claim != HW_CLAIM_NONE && member->leader->n_unsent == 0 &&
-          member->sent.weight == 0 && !member->is_behind &&
+          member->sent.weight == 0 && !member->is_behind && member->done == NULL &&
           !g_hash_table_contains (self->machine.turns.by_log, member->log))
         {
           member->active_until_us = 0;
@@ -177,7 +182,7 @@ ask_between (HwCluster *self, HwMember **asker)
       HwQuery *query;
 
       if (member->active_until_us == 0 || (!has_jobs && may_share (member)) ||
-          (query = ask_member (self, at, FALSE)) == NULL)
+          repeats_append (member) || (query = ask_member (self, at, FALSE)) == NULL)
         continue;
       *asker = g_rc_box_acquire (member);
       return query;

@@ -128,9 +128,11 @@ class SharingTest(ClusterCase):
         with self.together(a):
             publishes = [self.send(a, name) for name in names]
         self.assertEqual(self.finish(publishes[:2] + publishes[3:]), [200] * 4)
+        # A later publish does not wait until the broken one has been given up.
+        self.assertEqual(self.finish([self.send(a, names[0])]), [200])
         self.sql("ALTER TABLE headway.commit DROP CONSTRAINT broken")
         self.assertEqual(self.finish(publishes[2:3]), [200])
-        self.assertEqual(self.count("commit"), 5)
+        self.assertEqual(self.count("commit"), 6)
 
     def test_a_locked_bus_is_skipped_and_then_appends_alone(self) -> None:
         a = self.machine("a")
@@ -228,6 +230,19 @@ class SharingTest(ClusterCase):
             late = f"SELECT count(*) FROM headway.sender WHERE bus = 0 AND touched > '{began}'"
             wait_until(lambda: self.sql(late) == "51", "all buses")
             self.assertLessEqual(self.count("bus", "DISTINCT xmin::text"), 10)
+
+    def test_buses_that_were_closed_meanwhile_enter_together_too(self) -> None:
+        a = self.machine("a")
+        names = self.create(a, 50)
+        a.stop()
+        self.sql(
+            "UPDATE headway.bus SET state = 'closed', last = last + 1, first = last + 2"
+            " WHERE name LIKE 'user.%'"
+        )
+        a.start()
+        for name in names:
+            wait_until(lambda name=name: a.request("GET", f"/bus/{name}")[0] == 404, "the close")
+        self.assertLessEqual(self.count("bus", "DISTINCT xmin::text"), 10)
 
 
 if __name__ == "__main__":

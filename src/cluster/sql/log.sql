@@ -787,7 +787,6 @@ BEGIN
 END $$;
 
 -- For versions before 0.10.
-CREATE OR REPLACE FUNCTION headway.look() RETURNS SETOF headway.answer LANGUAGE plpgsql AS $$
-BEGIN
-  RETURN QUERY SELECT * FROM headway.look(true, NULL);
-END $$;
+CREATE OR REPLACE FUNCTION headway.look() RETURNS SETOF headway.answer LANGUAGE sql AS $$
+  SELECT * FROM headway.look(true, NULL)
+$$;

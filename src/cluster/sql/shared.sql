@@ -1,18 +1,25 @@
 -- SPDX-License-Identifier: LGPL-2.1-or-later
 -- The calls of several buses in one statement, and so in one commit (decision 113).
 
--- Locks the row of a bus if that needs no wait. Returns false if it would, or if the bus is not open.
-CREATE OR REPLACE FUNCTION headway.try_lock(bus_name text, epoch text) RETURNS boolean LANGUAGE plpgsql AS $$
+-- Locks the row of a bus if that needs no wait. Returns false if it would, or if the bus is not open. For
+-- enter(), the bus may also be closed, unless its name has a newer bus, for whose lock enter() would wait.
+CREATE OR REPLACE FUNCTION headway.try_lock(bus_name text, epoch text, enters boolean) RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
   log bigint := headway.find(bus_name, epoch);
   found_state text;
 BEGIN
+  IF enters AND NOT pg_try_advisory_xact_lock(hashtext('headway'), hashtext(bus_name)) THEN
+    RETURN false;
+  END IF;
   SELECT state INTO found_state FROM headway.bus WHERE number = log ORDER BY era DESC LIMIT 1 FOR UPDATE SKIP LOCKED;
+  IF enters AND found_state = 'closed' THEN
+    RETURN NOT EXISTS (SELECT FROM headway.bus WHERE name = bus_name AND state <> 'closed');
+  END IF;
   RETURN found_state IS NOT DISTINCT FROM 'open';
 END $$;
 
 -- Makes one call of run_shared(), or returns no row if the call has to be made alone. `raw` has its
--- arguments, of which only the events are not text. On an open bus, none of these functions raises a
+-- arguments, of which only the events are not text. After try_lock(), none of these functions raises a
 -- refusal, which would undo the calls of the other buses.
 CREATE OR REPLACE FUNCTION headway.try_call(callee text, raw bytea[], topics bytea[])
 RETURNS SETOF headway.answer LANGUAGE plpgsql AS $$
@@ -24,9 +31,7 @@ BEGIN
   END LOOP;
   IF callee = 'follow' THEN
     RETURN QUERY SELECT * FROM headway.follow(a[1], a[2], a[3]::bigint, a[4]::bigint);
-  ELSIF callee = 'enter' AND NOT pg_try_advisory_xact_lock(hashtext('headway'), hashtext(a[1])) THEN
-    RETURN;
-  ELSIF NOT headway.try_lock(a[1], a[2]) THEN
+  ELSIF NOT headway.try_lock(a[1], a[2], callee = 'enter') THEN
     RETURN;
   ELSIF callee = 'enter' THEN
     RETURN QUERY SELECT * FROM headway.enter(a[1], a[2], a[3], a[4]::bigint, a[5], a[6], a[7], a[8]::bigint,
