@@ -139,7 +139,7 @@ class ExpiryTest(SessionsCase):
             "PUT", "/bus/c", EXPIRING | cluster
         ):
             self.assertEqual(refusal[1]["code"], "not_supported")
-            self.assertIn("expire-seconds", str(refusal))
+            self.assertIn("needs a database", str(refusal))
 
 
 class UseTest(SessionsCase):
