@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-/* Beyond so many closed buses the oldest name is forgotten, and the floor covers its mark. */
+/* At most this many closed names are kept. The oldest goes first, and the floor covers its mark. */
 #define CLOSED_MAX 4096
 
 #define HIDES_LOSS  "floor-hides-loss"
