@@ -87,7 +87,7 @@ on_appeared (GDBusConnection *connection, const char *name, const char *owner, g
 int
 main (void)
 {
-  static const GDBusInterfaceVTable vtable = { on_call, NULL, NULL, { NULL } };
+  static const GDBusInterfaceVTable vtable = { .method_call = on_call };
   g_autoptr (GDBusConnection) connection = g_bus_get_sync (G_BUS_TYPE_SESSION, NULL, NULL);
   g_autoptr (GDBusNodeInfo) info = g_dbus_node_info_new_for_xml (xml, NULL);
   g_autoptr (GMainLoop) loop = g_main_loop_new (NULL, FALSE);

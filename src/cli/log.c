@@ -154,16 +154,18 @@ hw_cli_log (HwCli *cli, char **argv)
 {
   HwCliReadOptions options = { .format.dates = TRUE, .is_log = TRUE };
   const HwCliSyntax syntax = {
-    "log",
-    "BUS [PATTERN...]",
-    _ ("Print the stored events of a bus and exit. Without a pattern, all topics match."),
-    _ ("TIME is a duration ago (10m, 2h, 7d), today, yesterday, 18:00, \"2026-12-24 18:00\", RFC "
-       "3339 or @SECONDS.\n"
-       "The exit status is 0 if the output is complete, 3 if events were lost, and 1 on an error."),
-    1,
-    1 + HW_PATTERNS_MAX,
-    check_options,
-    &options,
+    .command = "log",
+    .parameters = "BUS [PATTERN...]",
+    .summary =
+      _ ("Print the stored events of a bus and exit. Without a pattern, all topics match."),
+    .description = _ (
+      "TIME is a duration ago (10m, 2h, 7d), today, yesterday, 18:00, \"2026-12-24 18:00\", RFC "
+      "3339 or @SECONDS.\n"
+      "The exit status is 0 if the output is complete, 3 if events were lost, and 1 on an error."),
+    .words_min = 1,
+    .words_max = 1 + HW_PATTERNS_MAX,
+    .check = check_options,
+    .options = &options,
   };
   const GOptionEntry entries[] = {
     { "last", 'n', 0, G_OPTION_ARG_STRING, &options.last_text,

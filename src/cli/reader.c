@@ -472,7 +472,12 @@ int
 hw_cli_read (HeadwaySubscription *subscription, const HwCliReadOptions *options, guint64 *n_printed)
 {
   g_autoptr (HwCliOutput) output = hw_cli_output_new (STDOUT_FILENO);
-  Reader self = { options, subscription, output, options->format, .is_idle = TRUE, .status = -1 };
+  Reader self = { .options = options,
+                  .subscription = subscription,
+                  .output = output,
+                  .format = options->format,
+                  .is_idle = TRUE,
+                  .status = -1 };
 
   self.format.colour = hw_cli_output_has_colour (output);
   self.format.is_terminal = isatty (STDOUT_FILENO);

@@ -72,7 +72,9 @@ finalize (GSource *source)
 guint
 hw_cli_watch_stop_signals (GSourceFunc func, gpointer user_data)
 {
-  static GSourceFuncs funcs = { prepare, check, dispatch, finalize };
+  static GSourceFuncs funcs = {
+    .prepare = prepare, .check = check, .dispatch = dispatch, .finalize = finalize
+  };
   const struct sigaction action = { .sa_handler = on_signal, .sa_flags = SA_RESTART };
   g_autoptr (GSource) source = g_source_new (&funcs, sizeof (GSource));
   struct sigaction hangup;

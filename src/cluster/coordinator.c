@@ -233,6 +233,10 @@ route_report (gpointer data, HwBus *source, const char *target, HwBatch *batch)
                     batch);
 }
 
-const HwRouter hw_coordinator_router = { route_request,     route_cancel, route_schedule,
-                                         route_abandon,     route_review, route_report,
-                                         hw_forwarder_leave };
+const HwRouter hw_coordinator_router = { .request = route_request,
+                                         .cancel = route_cancel,
+                                         .schedule = route_schedule,
+                                         .abandon = route_abandon,
+                                         .review = route_review,
+                                         .report = route_report,
+                                         .leave = hw_forwarder_leave };

@@ -158,9 +158,11 @@ serve_here (Call *self)
 static void
 send_cancellation (Call *self)
 {
-  hw_mailbox_send (self->forwarder->mailbox,
-                   (HwMail){ HW_MAIL_CANCEL, self->mail.number, self->mail.peer, self->mail.bus,
-                             self->mail.term });
+  hw_mailbox_send (self->forwarder->mailbox, (HwMail){ .kind = HW_MAIL_CANCEL,
+                                                       .number = self->mail.number,
+                                                       .peer = self->mail.peer,
+                                                       .bus = self->mail.bus,
+                                                       .term = self->mail.term });
 }
 
 /* Whether the call can be dropped because its caller has left. Outcomes of jobs are still worth
@@ -305,7 +307,12 @@ call_new (HwForwarder *self, HwLeader *leader, HwMailKind kind, guint32 account,
   *call = (Call){
     self,
     g_rc_box_acquire (leader),
-    { kind, ++self->last_number, NULL, leader->member->log->name, NULL, g_variant_ref_sink (body) },
+    { .kind = kind,
+      .number = ++self->last_number,
+      .peer = NULL,
+      .bus = leader->member->log->name,
+      .term = NULL,
+      .body = g_variant_ref_sink (body) },
     .caller.uid = account,
     .charged.memory = (gint64) (sizeof *call + g_variant_get_size (body)),
     .since_us = g_get_monotonic_time (),

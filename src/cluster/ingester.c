@@ -80,7 +80,10 @@ hw_ingester_tick (HwLeader *leader)
 static void
 begin_pass (HwIngester *self, HwInboxPass *pass)
 {
-  *pass = (HwInboxPass){ pass->number + 1, 0, G_MAXUINT64, G_MAXUINT64 };
+  *pass = (HwInboxPass){ .number = pass->number + 1,
+                         .newest = 0,
+                         .oldest_moving = G_MAXUINT64,
+                         .oldest_blocked = G_MAXUINT64 };
   if (g_get_monotonic_time () >= self->skipped_until_us && self->asked == HW_ROWS_READY)
     g_hash_table_remove_all (self->skipped);
   if (g_hash_table_size (self->skipped) > 0 && self->asked == HW_ROWS_READY)
@@ -368,8 +371,11 @@ skip_topic (HwLeader *leader, const Lane *lane, const char *key, guint64 number)
 static HwBatch *
 start_row (HwLeader *leader, Lane *lane, const HwAnswer *answer, HwBatch *batch)
 {
-  const Row row = { g_rc_box_acquire (leader), lane, leader->n_terms, (guint) answer->next,
-                    answer->id };
+  const Row row = { .leader = g_rc_box_acquire (leader),
+                    .lane = lane,
+                    .n_terms = leader->n_terms,
+                    .place = (guint) answer->next,
+                    .number = answer->id };
 
   lane->n_rows++;
   lane->oldest = MIN (lane->oldest, answer->id);

@@ -47,8 +47,10 @@ hw_member_take_leader (HwMember *self, const PGresult *result)
   hw_leader_row_clear (&self->row);
   g_free (log->cluster.leader);
   log->cluster.leader = g_strdup (has_leader ? words[2] : self->has_had_leader ? "" : NULL);
-  self->row = has_leader ? (HwLeaderRow){ g_strdup (words[0]), g_strdup (words[1]),
-                                          g_strdup (backlogs), at.id }
+  self->row = has_leader ? (HwLeaderRow){ .session = g_strdup (words[0]),
+                                          .term = g_strdup (words[1]),
+                                          .backlogs = g_strdup (backlogs),
+                                          .hold_id = at.id }
                          : (HwLeaderRow){ 0 };
 }
 

@@ -94,8 +94,12 @@ request_free (Request *self)
 static void
 send_back (HwResponder *self, const HwMail *mail, HwMailKind kind, GVariant *body)
 {
-  hw_mailbox_send (self->mailbox,
-                   (HwMail){ kind, mail->number, mail->peer, mail->bus, mail->term, body });
+  hw_mailbox_send (self->mailbox, (HwMail){ .kind = kind,
+                                            .number = mail->number,
+                                            .peer = mail->peer,
+                                            .bus = mail->bus,
+                                            .term = mail->term,
+                                            .body = body });
 }
 
 static void
@@ -107,9 +111,13 @@ on_committed (const GError *error, gpointer user_data)
     send_back (self->responder, self->mail, HW_MAIL_REPLY, hw_reply_serialize (NULL, 0, error));
   else
     {
-      hw_mailbox_send (self->responder->mailbox,
-                       (HwMail){ self->reply_kind, self->mail->number, self->mail->peer, NULL, NULL,
-                                 self->reply, self->claim });
+      hw_mailbox_send (self->responder->mailbox, (HwMail){ .kind = self->reply_kind,
+                                                           .number = self->mail->number,
+                                                           .peer = self->mail->peer,
+                                                           .bus = NULL,
+                                                           .term = NULL,
+                                                           .body = self->reply,
+                                                           .claim = self->claim });
       self->claim = (HwClaim){ 0 };
     }
   request_free (self);
@@ -309,8 +317,11 @@ serve (Request *self)
     {
       if ((hw_operations[self->request.operation].flags & HW_OPERATION_LONG_POLL) != 0)
         g_hash_table_add (self->responder->long_polls, self);
-      self->barrier = (HwBarrier){ self->leader, &self->responder->barriers, &self->caller,
-                                   &self->request, &self->reply_to };
+      self->barrier = (HwBarrier){ .leader = self->leader,
+                                   .list = &self->responder->barriers,
+                                   .caller = &self->caller,
+                                   .request = &self->request,
+                                   .reply_to = &self->reply_to };
       hw_barrier_serve (&self->barrier);
     }
 }

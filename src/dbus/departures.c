@@ -17,9 +17,12 @@ hw_dbus_stay_init (HwDBusStay *self,
                    HwDBusQueue *queue,
                    const HwCaller *caller)
 {
-  *self = (HwDBusStay){
-    all, queue, caller, all->count, .departed_link.data = self, .waiting_link.data = self
-  };
+  *self = (HwDBusStay){ .all = all,
+                        .queue = queue,
+                        .caller = caller,
+                        .arrival = all->count,
+                        .departed_link.data = self,
+                        .waiting_link.data = self };
 }
 
 void

@@ -269,10 +269,14 @@ hw_admission_check_subscriber (HwEngine *self,
                                const HwSubscribeOptions *options,
                                GError **error)
 {
-  HwShare share = { "subscribers on this bus", "max-subscribers", bus->log->options.max_subscribers,
-                    bus->n_subscribers + 1 };
-  HwShare sessions = { "subscribers on this bus", "max-subscribers",
-                       hw_bus_get_session_limit (&bus->log->options), bus->sessions->total + 1 };
+  HwShare share = { .what = "subscribers on this bus",
+                    .setting = "max-subscribers",
+                    .max = bus->log->options.max_subscribers,
+                    .all = bus->n_subscribers + 1 };
+  HwShare sessions = { .what = "subscribers on this bus",
+                       .setting = "max-subscribers",
+                       .max = hw_bus_get_session_limit (&bus->log->options),
+                       .all = bus->sessions->total + 1 };
   guint64 budget = MAX (self->limits.route_budget_bytes, self->limits.event_max_bytes);
 
   if (caller->may_all || options->is_fetch)
@@ -417,10 +421,11 @@ check_keep_bytes (HwEngine *self,
                   gboolean may_all,
                   GError **error)
 {
-  HwShare share = { "bytes reserved with keep-bytes",
-                    "three quarters of the setting store-max-bytes",
-                    self->limits.store_max_bytes / 4 * 3, options->keep_bytes,
-                    options->keep_bytes };
+  HwShare share = { .what = "bytes reserved with keep-bytes",
+                    .setting = "three quarters of the setting store-max-bytes",
+                    .max = self->limits.store_max_bytes / 4 * 3,
+                    .all = options->keep_bytes,
+                    .own = options->keep_bytes };
   const HwLedger *overdraft = self->budget->overdraft;
   guint64 own = hw_ledger_get (overdraft, creator & ~HW_CREATOR_WITHOUT_RIGHTS);
   g_autoptr (GError) excess = NULL;
@@ -616,8 +621,11 @@ gboolean
 hw_admission_check_new_bus (
   HwEngine *self, const HwBusOptions *options, guint32 creator, gboolean may_all, GError **error)
 {
-  HwShare share = { "buses", "max-buses", self->limits.max_buses, hw_engine_count_buses (self) + 1,
-                    1 };
+  HwShare share = { .what = "buses",
+                    .setting = "max-buses",
+                    .max = self->limits.max_buses,
+                    .all = hw_engine_count_buses (self) + 1,
+                    .own = 1 };
 
   if (!check_queue (options, error) ||
       !check_keep_bytes (self, NULL, options, creator, may_all, error))

@@ -43,8 +43,10 @@ refuse (const char *message, GError **error)
 static HwGroupCall
 forward (const Call *self)
 {
-  return (HwGroupCall){ self->caller, self->request, self->reply_to->func,
-                        self->reply_to->user_data };
+  return (HwGroupCall){ .caller = self->caller,
+                        .request = self->request,
+                        .done = self->reply_to->func,
+                        .user_data = self->reply_to->user_data };
 }
 
 /* --- Permissions ----------------------------------------------------------------------------- */
@@ -289,8 +291,11 @@ await_reports (Call *self, HwReplyFunc done, gpointer user_data, GError **error)
     if (self->group == NULL || self->group == groups[n])
       g_ptr_array_add (selection.groups, groups[n]);
   return hw_groups_query (hw_bus_ensure_groups (self->bus),
-                          (HwGroupCall){ self->caller, self->request, done, user_data }, &selection,
-                          error) != NULL;
+                          (HwGroupCall){ .caller = self->caller,
+                                         .request = self->request,
+                                         .done = done,
+                                         .user_data = user_data },
+                          &selection, error) != NULL;
 }
 
 static gboolean
@@ -386,9 +391,12 @@ take (Call *self, GError **error)
 
   if (!ensure_group (self, error) || !hw_group_ack (self->group, request, error))
     return FALSE;
-  self->reply_to->take =
-    hw_group_take (self->group, (HwGroupCall){ self->caller, request, on_answered, self->reply_to },
-                   worker, error);
+  self->reply_to->take = hw_group_take (self->group,
+                                        (HwGroupCall){ .caller = self->caller,
+                                                       .request = request,
+                                                       .done = on_answered,
+                                                       .user_data = self->reply_to },
+                                        worker, error);
   return self->reply_to->take != NULL;
 }
 
@@ -572,10 +580,12 @@ query (Call *self, GError **error)
       !select_groups (self, &selection, !is_list, error) ||
       (operation == HW_OPERATION_LIST_JOBS && !check_ids (self, &selection, error)))
     return FALSE;
-  self->reply_to->query =
-    hw_groups_query (hw_bus_ensure_groups (self->bus),
-                     (HwGroupCall){ self->caller, self->request, on_answered, self->reply_to },
-                     &selection, error);
+  self->reply_to->query = hw_groups_query (hw_bus_ensure_groups (self->bus),
+                                           (HwGroupCall){ .caller = self->caller,
+                                                          .request = self->request,
+                                                          .done = on_answered,
+                                                          .user_data = self->reply_to },
+                                           &selection, error);
   return self->reply_to->query != NULL;
 }
 
@@ -770,13 +780,13 @@ hw_engine_request (HwEngine *self,
                    HwInstant now,
                    HwReplyTo *reply_to)
 {
-  Call call = { self,
-                caller,
-                bus,
-                request,
-                now,
-                reply_to,
-                request->group != NULL ? request->group : request->selected_group };
+  Call call = { .engine = self,
+                .caller = caller,
+                .bus = bus,
+                .request = request,
+                .now = now,
+                .reply_to = reply_to,
+                .name = request->group != NULL ? request->group : request->selected_group };
   g_autoptr (GError) error = NULL;
 
   self->tasks.now = now;
@@ -888,8 +898,12 @@ hw_engine_request_close (HwEngine *self,
       return;
     }
   closing = g_new (Closing, 1);
-  *closing =
-    (Closing){ self, *caller, g_object_ref (bus), { on_closable, closing }, done, user_data };
+  *closing = (Closing){ .engine = self,
+                        .caller = *caller,
+                        .bus = g_object_ref (bus),
+                        .reply_to = { on_closable, closing },
+                        .done = done,
+                        .user_data = user_data };
   closing->caller.principal =
     caller->principal != NULL ? hw_principal_ref (caller->principal) : NULL;
   closing->caller.standing = hw_caller_ref_revocable (caller);

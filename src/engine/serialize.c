@@ -270,7 +270,9 @@ hw_reply_deserialize (GVariant *value,
   g_autoptr (GPtrArray) vectors = g_ptr_array_new_with_free_func (g_free);
   g_autoptr (GVariant) dict = g_variant_get_child_value (value, 0);
   g_autoptr (GError) error = load_error (value);
-  Loader loader = { principals, events, lists, vectors };
+  Loader loader = {
+    .principals = principals, .events = events, .lists = lists, .vectors = vectors
+  };
   HwReply reply = { 0 };
 
   if (error == NULL && !load_fields (&loader, hw_operations[operation].reply, dict, &reply))

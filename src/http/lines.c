@@ -174,8 +174,11 @@ turn_done (gpointer user_data, HwLinesState state)
   answer (self);
 }
 
-static const HwLinePublisherClass publisher_class = { NULL, is_wanted, add_answer, turn_done,
-                                                      add_scheduled };
+static const HwLinePublisherClass publisher_class = { .read = NULL,
+                                                      .has_room = is_wanted,
+                                                      .answer = add_answer,
+                                                      .turn_done = turn_done,
+                                                      .scheduled = add_scheduled };
 
 static void
 add_lines (HwHttpRequest *request, const char *bytes, gsize length)
@@ -211,7 +214,9 @@ cut_lines (HwHttpRequest *request)
   hw_line_publisher_run (self->publisher);
 }
 
-static const HwHttpRequestClass lines_class = { add_lines, end_lines, stop_lines, cut_lines };
+static const HwHttpRequestClass lines_class = {
+  .chunk = add_lines, .body = end_lines, .stop = stop_lines, .cut = cut_lines
+};
 
 void
 hw_http_lines_read (HwHttpRequest *request)

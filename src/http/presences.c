@@ -82,7 +82,10 @@ add_entry (HwHttpRequest *request, const char *name, GError **error)
       g_hash_table_insert (context->presences, GUINT_TO_POINTER (account), entries);
     }
   self = g_new (Entry, 1);
-  *self = (Entry){ context, account, g_strdup (name), hw_presence_new (&request->caller) };
+  *self = (Entry){ .context = context,
+                   .account = account,
+                   .name = g_strdup (name),
+                   .presence = hw_presence_new (&request->caller) };
   g_hash_table_insert (entries, self->name, self);
   return self;
 }

@@ -71,7 +71,10 @@ hw_value_tracker_update (HwValueTracker *self, HeadwayEvent *event)
     g_hash_table_remove (self->values, event->topic);
   else if (event->retain)
     {
-      Value value = { event->id, event->timestamp, self->reset, g_strdup (event->event_type) };
+      Value value = { .id = event->id,
+                      .timestamp = event->timestamp,
+                      .reset = self->reset,
+                      .event_type = g_strdup (event->event_type) };
 
       g_hash_table_insert (self->values, g_strdup (event->topic), g_memdup2 (&value, sizeof value));
     }

@@ -206,7 +206,8 @@ hw_commits_change (
   HwStateStore *self = HW_STATE_STORE (store);
   HwMove *move = g_new (HwMove, 1);
 
-  *move = (HwMove){ hw_log_ref (log), *options, done, user_data };
+  *move =
+    (HwMove){ .log = hw_log_ref (log), .options = *options, .done = done, .user_data = user_data };
   hw_log_reader_init (&move->reader, log, on_ready, self);
   g_queue_push_tail (&self->moves, move);
   hw_commits_begin (self);

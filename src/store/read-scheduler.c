@@ -132,7 +132,12 @@ hw_read_scheduler_add (HwStore *store,
                        HwStoreReadDone done,
                        gpointer user_data)
 {
-  return add_read (HW_STATE_STORE (store), &(HwRead){ log, 0, after, max_bytes, done, user_data });
+  return add_read (HW_STATE_STORE (store), &(HwRead){ .log = log,
+                                                      .number = 0,
+                                                      .after = after,
+                                                      .max_bytes = max_bytes,
+                                                      .done = done,
+                                                      .user_data = user_data });
 }
 
 guint
@@ -142,9 +147,15 @@ hw_read_scheduler_search (HwStore *store,
                           HwStoreSearchDone done,
                           gpointer user_data)
 {
-  return add_read (HW_STATE_STORE (store),
-                   &(HwRead){ log, 0, search->after, search->max_bytes, NULL, user_data, done,
-                              search->keys, search->until_id });
+  return add_read (HW_STATE_STORE (store), &(HwRead){ .log = log,
+                                                      .number = 0,
+                                                      .after = search->after,
+                                                      .max_bytes = search->max_bytes,
+                                                      .done = NULL,
+                                                      .user_data = user_data,
+                                                      .search_done = done,
+                                                      .keys = search->keys,
+                                                      .until_id = search->until_id });
 }
 
 void

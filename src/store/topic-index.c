@@ -123,7 +123,10 @@ write_parts (HwSqlite *sqlite, const HwSegment *segment, GError **error)
       GArray postings = { (char *) &g_array_index (all, guint32, start), end - start };
 
       if (!hw_sqlite_write_segment (sqlite,
-                                    &(HwSegment){ segment->number, segment->ids, part, &postings },
+                                    &(HwSegment){ .number = segment->number,
+                                                  .ids = segment->ids,
+                                                  .part = part,
+                                                  .postings = &postings },
                                     error))
         return FALSE;
       start = end;
@@ -140,9 +143,10 @@ add_segment (HwSqlite *sqlite, const HwHead *head, const HwRow *rows, guint n, G
   guint64 span = get_span (last, HW_TOPIC_INDEX_SEGMENT_BYTES);
   gboolean is_large =
     span / SMALL_PER_LARGE < last->total / HW_TOPIC_INDEX_SEGMENT_BYTES / SMALL_PER_LARGE;
-  g_auto (HwSegment) segment = {
-    head->number, { last->last_id + 1, last->last_id }, HW_SEGMENT_WHOLE, hw_postings_new ()
-  };
+  g_auto (HwSegment) segment = { .number = head->number,
+                                 .ids = { last->last_id + 1, last->last_id },
+                                 .part = HW_SEGMENT_WHOLE,
+                                 .postings = hw_postings_new () };
 
   while (n > 0 && prepend_row (&segment, &rows[n - 1], span))
     n--;
@@ -261,8 +265,11 @@ take_row (Search *self, GError **error)
 gboolean
 hw_topic_index_search (HwSqlite *sqlite, HwRead *read, GError **error)
 {
-  Search self = { sqlite, read, read->after + 1, (gssize) read->max_bytes * WORK_FACTOR,
-                  (gssize) read->max_bytes };
+  Search self = { .sqlite = sqlite,
+                  .read = read,
+                  .next_id = read->after + 1,
+                  .work = (gssize) read->max_bytes * WORK_FACTOR,
+                  .room = (gssize) read->max_bytes };
 
   while (self.next_id <= read->until_id && self.work > 0 && self.room > 0)
     {

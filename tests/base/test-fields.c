@@ -125,8 +125,14 @@ test_replies (void)
                                      .finished_ms = 1700,
                                      .event = (HwEvent *) "{\"id\":1}" },
                        1);
-  g_array_append_vals (events, &(HwScheduled){ { 0 }, 5, NULL, (HwEvent *) "{}" }, 1);
-  g_array_append_vals (events, &(HwScheduled){ { 0 }, 6, "k", (HwEvent *) "{}" }, 1);
+  g_array_append_vals (events,
+                       &(HwScheduled){
+                         .position = { 0 }, .at_ms = 5, .key = NULL, .event = (HwEvent *) "{}" },
+                       1);
+  g_array_append_vals (events,
+                       &(HwScheduled){
+                         .position = { 0 }, .at_ms = 6, .key = "k", .event = (HwEvent *) "{}" },
+                       1);
   assert_same_on_both_transports (HW_OPERATION_TAKE, &(HwReply){ 0 }, "{\"jobs\":[],\"lost\":0}");
   assert_same_on_both_transports (HW_OPERATION_TAKE,
                                   &(HwReply){ .lost = G_MAXUINT64, .is_empty = TRUE },

@@ -31,7 +31,9 @@ disk_read (HwStore *store,
            gpointer user_data)
 {
   TestDisk *self = TEST_DISK (store);
-  const Read read = { ++self->last_read, after, done, user_data };
+  const Read read = {
+    .number = ++self->last_read, .after = after, .done = done, .user_data = user_data
+  };
 
   g_array_append_val (self->reads, read);
   return read.number;

@@ -81,7 +81,7 @@ disk_read (
   HwStore *store, HwLog *log, guint64 after, gsize max_bytes, HwStoreReadDone done, gpointer data)
 {
   TestDisk *self = (TestDisk *) store;
-  Read read = { ++self->last_read, after, done, data };
+  Read read = { .id = ++self->last_read, .after = after, .done = done, .user_data = data };
 
   g_queue_push_tail (&self->reads, g_memdup2 (&read, sizeof read));
   return read.id;
@@ -605,9 +605,13 @@ test_batch (TestMachine *self, const char *principal, const char *topic, guint n
   g_autoptr (HwPrincipal) who =
                hw_principal_table_intern (self->engine->principals, principal, NULL);
   g_autofree char *data = g_strnfill (size, '1');
-  const HwPublication publication = {
-    topic, NULL, who, NULL, data, size, .priority = self->priority
-  };
+  const HwPublication publication = { .topic = topic,
+                                      .type = NULL,
+                                      .principal = who,
+                                      .client = NULL,
+                                      .data = data,
+                                      .data_length = size,
+                                      .priority = self->priority };
   HwBatch *batch = test_empty_batch (self);
 
   for (guint i = 0; i < n; i++)
@@ -649,7 +653,11 @@ test_request (TestMachine *self,
   g_auto (HwRequest) request = { 0 };
   g_auto (HwRequest) received = { 0 };
 
-  *call = (TestCall){ { on_reply, call }, operation, self->engine->principals, func, user_data };
+  *call = (TestCall){ .reply_to = { on_reply, call },
+                      .operation = operation,
+                      .principals = self->engine->principals,
+                      .func = func,
+                      .user_data = user_data };
   hw_request_init (&request, operation, group);
   if (!hw_fields_parse (dict, hw_operations[operation].request, &request, &request.given, &error))
     {

@@ -170,7 +170,10 @@ extend (TestMachine *m, const char **receipts)
   char **expired = NULL;
 
   g_assert_true (hw_group_extend (test_group (m, G, NULL),
-                                  (HwGroupCall){ &m->caller, &request, on_extended, &expired },
+                                  (HwGroupCall){ .caller = &m->caller,
+                                                 .request = &request,
+                                                 .done = on_extended,
+                                                 .user_data = &expired },
                                   NULL, NULL));
   return expired;
 }

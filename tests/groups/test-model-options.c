@@ -498,7 +498,9 @@ postpone (Model *self, Item *item)
 {
   guint delay_ms = roll (self, 2) == 0 ? 0 : 700;
 
-  test_nack (&self->m, "g", &item->job, (TestNack){ "not yet", delay_ms, FALSE, TRUE });
+  test_nack (&self->m, "g", &item->job,
+             (TestNack){
+               .reason = "not yet", .delay_ms = delay_ms, .is_final = FALSE, .is_release = TRUE });
   item->job.attempt--;
   item->has_reason = FALSE;
   item->is_postponed = self->has_postponed = TRUE;
@@ -524,7 +526,9 @@ settle (Model *self)
     postpone (self, item);
   else
     {
-      test_nack (&self->m, "g", &item->job, (TestNack){ NULL, HW_UNSET, FALSE, TRUE });
+      test_nack (&self->m, "g", &item->job,
+                 (TestNack){
+                   .reason = NULL, .delay_ms = HW_UNSET, .is_final = FALSE, .is_release = TRUE });
       item->job.attempt--;
       end_attempt (self, item, FALSE);
     }
@@ -620,12 +624,13 @@ set_limits (Model *self, Limits limits)
 static void
 change_limits (Model *self)
 {
-  set_limits (self,
-              (Limits){ has (self, MAX_RUNNING) ? 2 + roll (self, 3) : 0,
-                        has (self, MAX_PER_QUEUE) ? 1 + roll (self, 2) : 0,
-                        has (self, RATE) ? 2 + roll (self, 2) : 0,
-                        has (self, TIMEOUT) ? (guint[]){ 1500, 1500, 3500, 0 }[roll (self, 4)] : 0,
-                        roll (self, 8) == 0 });
+  set_limits (self, (Limits){ .max_running = has (self, MAX_RUNNING) ? 2 + roll (self, 3) : 0,
+                              .max_per_queue = has (self, MAX_PER_QUEUE) ? 1 + roll (self, 2) : 0,
+                              .per_second = has (self, RATE) ? 2 + roll (self, 2) : 0,
+                              .timeout_ms = has (self, TIMEOUT)
+                                              ? (guint[]){ 1500, 1500, 3500, 0 }[roll (self, 4)]
+                                              : 0,
+                              .is_paused = roll (self, 8) == 0 });
 }
 
 static void

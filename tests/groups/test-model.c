@@ -262,8 +262,10 @@ settle_one (Model *self)
     ack (self, lease);
   else
     test_nack (&self->m, group_names[lease->group], &lease->job,
-               (TestNack){ "no", choice == 8 && roll (self, 2) == 0 ? 50 : HW_UNSET, choice == 7,
-                           choice == 8 });
+               (TestNack){ .reason = "no",
+                           .delay_ms = choice == 8 && roll (self, 2) == 0 ? 50 : HW_UNSET,
+                           .is_final = choice == 7,
+                           .is_release = choice == 8 });
   lease->until_us = 0;
   /* Some receipts stay, to be used again when they no longer apply. */
   if (roll (self, 8) > 0)

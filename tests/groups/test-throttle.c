@@ -189,8 +189,12 @@ test_close_checks_permission_after_wait (void)
   init_with_slow_reports (&m, 1000);
   m.engine->rights.decide = allow_all;
   standing->proof = HW_PROOF_TOKEN;
-  hw_engine_request_close (m.engine, &(HwCaller){ 1000, NULL, standing, TRUE }, m.bus, m.now,
-                           on_closed, &code);
+  hw_engine_request_close (m.engine,
+                           &(HwCaller){ .uid = 1000,
+                                        .principal = NULL,
+                                        .standing = standing,
+                                        .may_all = TRUE },
+                           m.bus, m.now, on_closed, &code);
   g_assert_cmpint (code, ==, HW_N_ERRORS);
   standing->validity = HW_REVOKED;
   test_group (&m, G, "{'report-to': <''>}");

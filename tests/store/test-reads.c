@@ -60,8 +60,12 @@ add (Fixture *self, const char *buses)
   guint id = 0;
 
   for (; *buses != '\0'; buses++)
-    id =
-      hw_reads_add (&self->reads, &(HwRead){ self->logs[*buses - 'a'], 1, 0, MIB, on_read, self });
+    id = hw_reads_add (&self->reads, &(HwRead){ .log = self->logs[*buses - 'a'],
+                                                .number = 1,
+                                                .after = 0,
+                                                .max_bytes = MIB,
+                                                .done = on_read,
+                                                .user_data = self });
   return id;
 }
 

@@ -24,10 +24,15 @@ new_value_of (
   TestMachine *m, const char *name, const char *topic, gint64 ttl_ms, HwPresence *presence)
 {
   g_autoptr (HwPrincipal) who = hw_principal_table_intern (m->engine->principals, name, NULL);
-  const HwPublication publication = {
-    topic,           NULL, who, NULL, "1", 1, .is_retained = TRUE, .is_transient = presence != NULL,
-    .ttl_ms = ttl_ms
-  };
+  const HwPublication publication = { .topic = topic,
+                                      .type = NULL,
+                                      .principal = who,
+                                      .client = NULL,
+                                      .data = "1",
+                                      .data_length = 1,
+                                      .is_retained = TRUE,
+                                      .is_transient = presence != NULL,
+                                      .ttl_ms = ttl_ms };
   HwBatch *batch = test_empty_batch (m);
 
   hw_batch_add (batch, hw_event_new (&publication, HW_EVENT_CEILING, m->now, NULL));
@@ -905,7 +910,13 @@ schedule_value (TestMachine *m, guint number, gsize size, const char *key, gint6
   g_autoptr (HwPrincipal) who = hw_principal_table_intern (m->engine->principals, "p", NULL);
   g_autofree char *topic = g_strdup_printf ("t%u", number);
   g_autofree char *data = g_strnfill (size, '1');
-  const HwPublication publication = { topic, NULL, who, NULL, data, size, .is_retained = TRUE };
+  const HwPublication publication = { .topic = topic,
+                                      .type = NULL,
+                                      .principal = who,
+                                      .client = NULL,
+                                      .data = data,
+                                      .data_length = size,
+                                      .is_retained = TRUE };
   HwBatch *batch = test_empty_batch (m);
 
   hw_batch_add (batch, hw_event_new (&publication, HW_EVENT_CEILING, m->now, NULL));
@@ -979,9 +990,13 @@ static void
 schedule_on (TestMachine *m, const char *topic, const char *data, gboolean is_retained)
 {
   g_autoptr (HwPrincipal) who = hw_principal_table_intern (m->engine->principals, "p", NULL);
-  const HwPublication publication = {
-    topic, NULL, who, NULL, data, strlen (data), .is_retained = is_retained
-  };
+  const HwPublication publication = { .topic = topic,
+                                      .type = NULL,
+                                      .principal = who,
+                                      .client = NULL,
+                                      .data = data,
+                                      .data_length = strlen (data),
+                                      .is_retained = is_retained };
   HwBatch *batch = test_empty_batch (m);
 
   hw_batch_add (batch, hw_event_new (&publication, HW_EVENT_CEILING, m->now, NULL));

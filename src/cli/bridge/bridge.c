@@ -159,8 +159,10 @@ run (HwCli *cli, char **words, GBusType from, const char *prefix)
   g_autoptr (HwBridgeQueue) queue =
                hw_bridge_queue_new (hw_cli_get_client (cli), words[0], on_failed, &self);
   g_autoptr (GPtrArray) watches = g_ptr_array_new_with_free_func ((GDestroyNotify) hw_watch_free);
-  HwGenericBridge generic = { queue, words[1] != NULL ? (const char *const *) words + 2 : NULL,
-                              prefix, from };
+  HwGenericBridge generic = { .queue = queue,
+                              .paths = words[1] != NULL ? (const char *const *) words + 2 : NULL,
+                              .prefix = prefix,
+                              .from = from };
   HwDesktopBridge desktop = { queue };
   guint terminate = g_unix_signal_add (SIGTERM, on_signal, self.loop);
   guint interrupt = g_unix_signal_add (SIGINT, on_signal, self.loop);
@@ -247,15 +249,15 @@ int
 hw_cli_bridge (HwCli *cli, char **argv)
 {
   const HwCliSyntax syntax = {
-    "bridge",
-    _ ("BUS [NAME [PATH...]]"),
-    _ ("Publish the state and events of D-Bus services as JSON."),
-    _ (
+    .command = "bridge",
+    .parameters = _ ("BUS [NAME [PATH...]]"),
+    .summary = _ ("Publish the state and events of D-Bus services as JSON."),
+    .description = _ (
       "Without NAME, publishes battery, power source, screen lock, sleep, network state and media\n"
       "players. With NAME, which may end in .*, publishes the properties and signals of that "
       "service."),
-    1,
-    G_MAXUINT,
+    .words_min = 1,
+    .words_max = G_MAXUINT,
     .needs_dbus = TRUE,
   };
   g_autofree char *from = NULL;

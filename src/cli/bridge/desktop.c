@@ -441,8 +441,11 @@ hw_desktop_bridge_watch_system (HwDesktopBridge *self,
 {
   static const HwMirrorListener upower = { on_upower_started, on_upower_changed };
   /* Use `rereads`, because logind sends no signal when the State of a session becomes "closing". */
-  static const HwMirrorListener logind = { on_logind_started, on_logind_changed, on_logind_signaled,
-                                           on_logind_settled, .rereads = TRUE };
+  static const HwMirrorListener logind = { .started = on_logind_started,
+                                           .changed = on_logind_changed,
+                                           .signaled = on_logind_signaled,
+                                           .settled = on_logind_settled,
+                                           .rereads = TRUE };
   static const HwMirrorListener network = { on_network_started, on_network_changed,
                                             on_network_signaled };
 

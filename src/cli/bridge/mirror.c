@@ -292,13 +292,13 @@ queue_call (HwMirror *self,
 {
   g_autoptr (Call) call = g_new (Call, 1);
 
-  *call = (Call){ self,
-                  g_strjoin (" ", path, interface, method, NULL),
-                  g_strdup (path),
-                  g_strdup (interface),
-                  method,
-                  on_reply,
-                  wants_errors };
+  *call = (Call){ .mirror = self,
+                  .key = g_strjoin (" ", path, interface, method, NULL),
+                  .path = g_strdup (path),
+                  .interface = g_strdup (interface),
+                  .method = method,
+                  .on_reply = on_reply,
+                  .wants_errors = wants_errors };
   if (g_hash_table_contains (self->keys, call->key) || !reserve (self, weigh (call->key, NULL)))
     return;
   g_hash_table_add (self->keys, call->key);

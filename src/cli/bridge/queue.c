@@ -89,7 +89,10 @@ item_new (const char *source, const char *topic, const char *data, const char *m
 {
   Item *item = g_rc_box_new (Item);
 
-  *item = (Item){ g_strdup (source), g_strdup (topic), g_strdup (data), g_strdup (meta) };
+  *item = (Item){ .source = g_strdup (source),
+                  .topic = g_strdup (topic),
+                  .data = g_strdup (data),
+                  .meta = g_strdup (meta) };
   return item;
 }
 

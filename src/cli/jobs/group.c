@@ -716,13 +716,15 @@ hw_cli_group (HwCli *cli, char **argv)
   g_autoptr (GArray) ids = g_array_new (FALSE, FALSE, sizeof (guint64));
   Request request = { .ids = ids };
   const HwCliSyntax syntax = {
-    "group",
-    WORDS,
-    _ ("List, create, change, pause or delete consumer groups, and show, retry or discard failed "
-       "jobs."),
-    _ ("Without an ID, failed, retry and discard apply to all failed jobs of the group."),
-    1,
-    G_MAXUINT,
+    .command = "group",
+    .parameters = WORDS,
+    .summary =
+      _ ("List, create, change, pause or delete consumer groups, and show, retry or discard failed "
+         "jobs."),
+    .description =
+      _ ("Without an ID, failed, retry and discard apply to all failed jobs of the group."),
+    .words_min = 1,
+    .words_max = G_MAXUINT,
     .options = &request,
   };
   const GOptionEntry entries[] = {

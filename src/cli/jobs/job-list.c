@@ -435,7 +435,11 @@ hw_cli_list_jobs (HwCli *cli, const HwCliJobQuery *query)
   g_autoptr (GError) error = NULL;
   g_auto (GStrv) buses = hw_cli_select_buses (hw_cli_get_client (cli), query->bus, TRUE, &error);
   g_autoptr (GHashTable) queues = g_hash_table_new_full (g_str_hash, g_str_equal, NULL, free_queue);
-  List self = { cli, query, buses, queues, { .has_bus = query->bus == NULL } };
+  List self = { .cli = cli,
+                .query = query,
+                .buses = buses,
+                .queues = queues,
+                .table = { .has_bus = query->bus == NULL } };
   struct winsize size = { 0 };
   guint n_rows, n_shown = 0;
 

@@ -43,10 +43,14 @@ list (HwCli *cli, gpointer user_data)
 {
   const Options *options = user_data;
 
-  return hw_cli_list_jobs (cli,
-                           &(HwCliJobQuery){ options->words[0], options->group, options->selector,
-                                             options->ids->len, (guint) options->n_last,
-                                             is_narrowed (options), options->all, options->json });
+  return hw_cli_list_jobs (cli, &(HwCliJobQuery){ .bus = options->words[0],
+                                                  .group = options->group,
+                                                  .selector = options->selector,
+                                                  .n_ids = options->ids->len,
+                                                  .n_last = (guint) options->n_last,
+                                                  .is_narrowed = is_narrowed (options),
+                                                  .all = options->all,
+                                                  .json = options->json });
 }
 
 /* --- Changing -------------------------------------------------------------------------------- */
@@ -174,14 +178,14 @@ run (HwCli *cli,
 {
   g_autoptr (GArray) ids = g_array_new (FALSE, FALSE, sizeof (guint64));
   Options options = { .ids = ids, .is_list = func == list };
-  const HwCliSyntax syntax = { name,
-                               options.is_list ? "[BUS [ID...]]" : "BUS [ID...]",
-                               summary,
-                               description,
-                               options.is_list ? 0 : 1,
-                               G_MAXUINT,
-                               check_options,
-                               &options };
+  const HwCliSyntax syntax = { .command = name,
+                               .parameters = options.is_list ? "[BUS [ID...]]" : "BUS [ID...]",
+                               .summary = summary,
+                               .description = description,
+                               .words_min = options.is_list ? 0 : 1,
+                               .words_max = G_MAXUINT,
+                               .check = check_options,
+                               .options = &options };
   const GOptionEntry entries[] = {
     { "group", 0, 0, G_OPTION_ARG_STRING, &options.group, N_ ("Only jobs of this group"),
       N_ ("GROUP") },

@@ -226,16 +226,18 @@ hw_cli_scheduled (HwCli *cli, char **argv)
 {
   Options options = { 0 };
   const HwCliSyntax syntax = {
-    "scheduled",
-    "[BUS]",
-    _ ("List or cancel the events that were scheduled with \"headway pub --in\", \"--at\", "
-       "\"--every\" or \"--cron\"."),
-    _ ("Each line has the time, the key, the topic, the principal and the data. Without BUS, it "
-       "starts with the bus."),
-    0,
-    1,
-    check_options,
-    &options,
+    .command = "scheduled",
+    .parameters = "[BUS]",
+    .summary =
+      _ ("List or cancel the events that were scheduled with \"headway pub --in\", \"--at\", "
+         "\"--every\" or \"--cron\"."),
+    .description =
+      _ ("Each line has the time, the key, the topic, the principal and the data. Without BUS, it "
+         "starts with the bus."),
+    .words_min = 0,
+    .words_max = 1,
+    .check = check_options,
+    .options = &options,
   };
   const GOptionEntry entries[] = {
     { "refused", 0, 0, G_OPTION_ARG_NONE, &options.refused,

@@ -35,9 +35,11 @@ hw_cli_unclaimed_new (HeadwayClient *client, const char *bus, gint64 deadline_us
 {
   HwCliUnclaimed *self = g_new (HwCliUnclaimed, 1);
 
-  *self =
-    (HwCliUnclaimed){ client, bus, g_hash_table_new_full (g_str_hash, g_str_equal, g_free, NULL),
-                      g_array_new (FALSE, FALSE, sizeof (Sample)), deadline_us };
+  *self = (HwCliUnclaimed){ .client = client,
+                            .bus = bus,
+                            .kinds = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, NULL),
+                            .samples = g_array_new (FALSE, FALSE, sizeof (Sample)),
+                            .deadline_us = deadline_us };
   return self;
 }
 

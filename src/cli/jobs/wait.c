@@ -215,12 +215,13 @@ show_progress (Wait *self, const guint64 *ids)
   if (jobs != NULL)
     draw_bar (self, counts);
   else if (groups != NULL && self->groups != NULL && g_variant_n_children (groups) > 0)
-    draw_bar (self,
-              (Counts){ count_new (self, groups, "done"), count_new (self, groups, "failed"),
-                        count_new (self, groups, "cancelled") + count_new (self, groups, "lost"),
-                        hw_cli_groups_sum (groups, self->group, "in-flight"),
-                        hw_cli_groups_sum (groups, self->group, "retrying"),
-                        hw_cli_groups_sum (groups, self->group, "waiting") });
+    draw_bar (self, (Counts){ .n_done = count_new (self, groups, "done"),
+                              .n_failed = count_new (self, groups, "failed"),
+                              .n_cancelled = count_new (self, groups, "cancelled") +
+                                             count_new (self, groups, "lost"),
+                              .n_running = hw_cli_groups_sum (groups, self->group, "in-flight"),
+                              .n_retrying = hw_cli_groups_sum (groups, self->group, "retrying"),
+                              .n_waiting = hw_cli_groups_sum (groups, self->group, "waiting") });
 }
 
 /* --- Waiting --------------------------------------------------------------------------------- */
@@ -793,17 +794,18 @@ hw_cli_wait (HwCli *cli, char **argv)
   g_autoptr (GArray) ids = g_array_new (FALSE, FALSE, sizeof (guint64));
   Options options = { .ids = ids };
   const HwCliSyntax syntax = {
-    "wait",
-    "BUS [ID...]",
-    _ ("Wait until these jobs are finished, or until a bus has no unfinished job."),
-    _ ("The exit status is 0 if all of them are done, 1 if any is not, and 4 after --timeout. "
-       "Without ID, jobs that had already failed or been cancelled do not count; see --strict.\n"
-       "An ID can also be a range, such as 409-410. Quote the output of pub --lines, as in "
-       "\"409-410 2\", or its count is taken for an ID."),
-    1,
-    G_MAXUINT,
-    check_options,
-    &options,
+    .command = "wait",
+    .parameters = "BUS [ID...]",
+    .summary = _ ("Wait until these jobs are finished, or until a bus has no unfinished job."),
+    .description =
+      _ ("The exit status is 0 if all of them are done, 1 if any is not, and 4 after --timeout. "
+         "Without ID, jobs that had already failed or been cancelled do not count; see --strict.\n"
+         "An ID can also be a range, such as 409-410. Quote the output of pub --lines, as in "
+         "\"409-410 2\", or its count is taken for an ID."),
+    .words_min = 1,
+    .words_max = G_MAXUINT,
+    .check = check_options,
+    .options = &options,
   };
   const GOptionEntry entries[] = {
     { "group", 0, 0, G_OPTION_ARG_STRING, &options.group, N_ ("Only jobs of this group"),

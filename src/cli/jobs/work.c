@@ -190,7 +190,10 @@ report_failure (Work *self, HeadwayJob *job, const HwCliChildResult *result)
   const char *id = HW_CLI_NUMBER (number);
   g_autofree char *reason = dup_reason (result);
 
-  *inquiry = (Inquiry){ self, number, headway_job_get_attempt (job), result->status == EX_DATAERR };
+  *inquiry = (Inquiry){ .work = self,
+                        .id = number,
+                        .attempt = headway_job_get_attempt (job),
+                        .is_permanent = result->status == EX_DATAERR };
   if (inquiry->is_permanent)
     {
       hw_cli_say (_ ("job %s failed and will not be retried: %s"), id, result->failure);
@@ -392,8 +395,10 @@ start_job (Work *self, HeadwayJob *job, GError **error)
   if (self->login != NULL)
     environment = hw_cli_login_environment_apply (self->login, environment);
   child =
-    hw_cli_child_start (&(HwCliChildOptions){ command, environment, input,
-                                              (guint) self->options->timeout_ms,
+    hw_cli_child_start (&(HwCliChildOptions){ .command = command,
+                                              .environment = environment,
+                                              .input = input,
+                                              .timeout_ms = (guint) self->options->timeout_ms,
                                               .keeps_ends = self->options->keep_output,
                                               .on_progress = on_progress,
                                               .awaits_session = was_interrupted,
@@ -732,9 +737,14 @@ work (HwCli *cli, const HwCliWorkOptions *options, HwCliLoginEnvironment *login)
   g_autoptr (GCancellable) give_up = g_cancellable_new ();
   g_autoptr (GArray) abandoned = g_array_new (FALSE, FALSE, sizeof (HwCliSession));
   g_autoptr (GError) error = NULL;
-  Work self = {
-    options, worker, running, stop, give_up, abandoned, HW_GROUP_RETRY_MS_DEFAULT, login
-  };
+  Work self = { .options = options,
+                .worker = worker,
+                .running = running,
+                .stop = stop,
+                .give_up = give_up,
+                .abandoned = abandoned,
+                .postpone_ms = HW_GROUP_RETRY_MS_DEFAULT,
+                .login = login };
 
   if (!hw_cli_group_prepare_bus (hw_cli_get_client (cli), options->words[0], options->words[1],
                                  options->group_options, &error))
@@ -868,19 +878,21 @@ hw_cli_work (HwCli *cli, char **argv)
 {
   HwCliWorkOptions options = { .parallel = 1, .arguments = argv };
   const HwCliSyntax syntax = {
-    "work",
-    "BUS GROUP [PATTERN...] -- COMMAND [ARGUMENT...]",
-    _ ("Run a command for each job of a consumer group. Each matching event is a job for one "
-       "worker."),
-    _ ("COMMAND receives the data of the event on standard input. Exit status 0 acknowledges the "
-       "job,\n"
-       "65 fails it permanently, and after any other status it is retried later.\n"
-       "The first worker creates the group. Use \"headway group\" to see its state and its failed "
-       "jobs."),
-    2,
-    2 + HW_PATTERNS_MAX,
-    check_options,
-    &options,
+    .command = "work",
+    .parameters = "BUS GROUP [PATTERN...] -- COMMAND [ARGUMENT...]",
+    .summary =
+      _ ("Run a command for each job of a consumer group. Each matching event is a job for one "
+         "worker."),
+    .description = _ (
+      "COMMAND receives the data of the event on standard input. Exit status 0 acknowledges the "
+      "job,\n"
+      "65 fails it permanently, and after any other status it is retried later.\n"
+      "The first worker creates the group. Use \"headway group\" to see its state and its failed "
+      "jobs."),
+    .words_min = 2,
+    .words_max = 2 + HW_PATTERNS_MAX,
+    .check = check_options,
+    .options = &options,
   };
   const GOptionEntry entries[] = {
     { "json", 0, 0, G_OPTION_ARG_NONE, &options.json,

@@ -295,14 +295,15 @@ hw_group_get_counts (const HwGroup *self, HwInstant now)
 HwGroupInfo
 hw_group_describe (const HwGroup *self, HwInstant now)
 {
-  return (HwGroupInfo){ self->name,
-                        self->options,
-                        hw_group_get_counts (self, now),
-                        self->workers->n,
-                        hw_group_explain_wait (self, now.monotonic_us),
-                        hw_group_count_reports (self),
-                        self->counters->n_dropped_reports,
-                        self->queues->n_shared,
-                        hw_unfinished_get_backlog (&self->groups->unfinished, NULL),
-                        hw_group_count_spare_jobs (self) };
+  return (HwGroupInfo){ .name = self->name,
+                        .options = self->options,
+                        .counts = hw_group_get_counts (self, now),
+                        .n_workers = self->workers->n,
+                        .blocked = hw_group_explain_wait (self, now.monotonic_us),
+                        .n_reports = hw_group_count_reports (self),
+                        .n_dropped_reports = self->counters->n_dropped_reports,
+                        .n_shared_queues = self->queues->n_shared,
+                        .backlog_bytes =
+                          hw_unfinished_get_backlog (&self->groups->unfinished, NULL),
+                        .n_spare_jobs = hw_group_count_spare_jobs (self) };
 }

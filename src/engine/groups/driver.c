@@ -290,7 +290,12 @@ hw_groups_new (HwLog *log, HwTasks *tasks, HwMetrics *metrics, const HwGroupsHos
 {
   HwGroups *self = g_rc_box_new (HwGroups);
 
-  *self = (HwGroups){ hw_log_ref (log), tasks, metrics, host, clear, hw_log_is_durable (log) };
+  *self = (HwGroups){ .log = hw_log_ref (log),
+                      .tasks = tasks,
+                      .metrics = metrics,
+                      .host = host,
+                      .clear = clear,
+                      .is_durable = hw_log_is_durable (log) };
   self->refuses = log->options.when_full == HW_WHEN_FULL_REFUSE;
   self->work.run = self->alarm.run = on_work;
   self->flush.run = on_flush;

@@ -227,7 +227,11 @@ hw_group_nack_forgotten (HwGroup *self, const char *text, const HwRequest *reque
   reason = hw_reasons_fit_reason (self, request->reason);
   stack = hw_reasons_fit_stack (self, request->stack);
   keep (self,
-        &(Outcome){ receipt.id, (guint32) receipt.token, TRUE, request->may_retry,
-                    request->is_release, request->delay_ms },
+        &(Outcome){ .id = receipt.id,
+                    .token = (guint32) receipt.token,
+                    .is_nack = TRUE,
+                    .may_retry = request->may_retry,
+                    .is_release = request->is_release,
+                    .delay_ms = request->delay_ms },
         reason, stack);
 }

@@ -380,7 +380,10 @@ hw_job_start (HwJob *self, HwEvent *event, HwWorker *worker, HwLeaseTerms terms)
   set_state (self, HW_JOB_IN_FLIGHT);
   report (self, HW_REPORT_STARTED, NULL);
   set_worker (self, worker);
-  hw_receipt_write (&(HwReceipt){ TRUE, self->signature, self->facts.id, self->token },
+  hw_receipt_write (&(HwReceipt){ .is_signed = TRUE,
+                                  .proof = self->signature,
+                                  .id = self->facts.id,
+                                  .token = self->token },
                     leased.receipt);
   return leased;
 }

@@ -142,12 +142,13 @@ on_committed (const GError *error, gpointer user_data)
 static Change *
 begin_change (HwGroup *group, Kind kind, HwGroupCall call)
 {
-  const Change change = { g_rc_box_acquire (group->groups),
-                          group,
-                          kind,
-                          g_variant_ref (group->definition),
-                          group->reporter != NULL ? g_variant_ref (group->reporter) : NULL,
-                          call };
+  const Change change = { .groups = g_rc_box_acquire (group->groups),
+                          .group = group,
+                          .kind = kind,
+                          .former = g_variant_ref (group->definition),
+                          .former_reporter =
+                            group->reporter != NULL ? g_variant_ref (group->reporter) : NULL,
+                          .call = call };
 
   return g_memdup2 (&change, sizeof change);
 }
@@ -215,8 +216,11 @@ check_quota (HwGroup *self, gboolean may_all, GError **error)
 {
   HwGroups *groups = self->groups;
   HwLog *log = groups->log;
-  HwShare share = { "consumer groups", "the limit per bus", HW_GROUPS_MAX,
-                    groups->list->len + groups->deleted->len + 1, 1 };
+  HwShare share = { .what = "consumer groups",
+                    .setting = "the limit per bus",
+                    .max = HW_GROUPS_MAX,
+                    .all = groups->list->len + groups->deleted->len + 1,
+                    .own = 1 };
   guint64 n_events = MAX (log->stored_bytes / ENVELOPE_BYTES_MIN, log->ring.length);
   HwCost cost = hw_group_measure_definition (self);
   guint n_scans = 1;

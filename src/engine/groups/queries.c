@@ -472,8 +472,11 @@ check_places (HwGroups *self, const HwCaller *caller, guint n, GError **error)
 {
   g_autoptr (GPtrArray) all = list_queries (self);
   g_auto (HwHoldings) programs = { 0 };
-  HwShare share = { "places for requests that wait for jobs", "the limit per bus", PLACES_MAX, n,
-                    n };
+  HwShare share = { .what = "places for requests that wait for jobs",
+                    .setting = "the limit per bus",
+                    .max = PLACES_MAX,
+                    .all = n,
+                    .own = n };
 
   for (guint i = 0; i < all->len; i++)
     {

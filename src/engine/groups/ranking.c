@@ -96,10 +96,12 @@ hw_ranking_add (HwRanking *self, HwRankingPath path, gpointer job, gsize size)
       if (node != NULL)
         continue;
       node = g_new (HwRankingNode, 1);
-      *node = (HwRankingNode){ 0, parent, path.keys[level],
-                               level + 1 < HW_RANKING_LEVELS ? g_tree_new (compare_sizes)
-                                                             : hw_id_tree_new (NULL),
-                               ++self->root.number };
+      *node = (HwRankingNode){ .bytes = 0,
+                               .parent = parent,
+                               .key = path.keys[level],
+                               .members = level + 1 < HW_RANKING_LEVELS ? g_tree_new (compare_sizes)
+                                                                        : hw_id_tree_new (NULL),
+                               .number = ++self->root.number };
       g_hash_table_add (self->nodes, node);
     }
   g_tree_insert (node->members, job, job);

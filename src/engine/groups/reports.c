@@ -46,9 +46,11 @@ add (HwGroup *group, guint64 number, HwReportType type, const char *topic, const
   static const HwGroupRecordKind kind = { "report", print_report };
   HwReport *self = g_new (HwReport, 1);
 
-  *self = (HwReport){
-    { number, type >= HW_REPORT_DONE ? &kind : NULL }, type, 0, g_strdup (topic), g_strdup (data)
-  };
+  *self = (HwReport){ .record = { number, type >= HW_REPORT_DONE ? &kind : NULL },
+                      .type = type,
+                      .flush = 0,
+                      .topic = g_strdup (topic),
+                      .data = g_strdup (data) };
   g_tree_insert (group->reports->waiting, &self->record.number, self);
   group->groups->last_report = MAX (group->groups->last_report, number);
   group->reports->n_cancelled += type == HW_REPORT_CANCELLED;

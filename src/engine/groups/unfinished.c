@@ -56,10 +56,10 @@ void
 hw_unfinished_init (HwUnfinished *self)
 {
   *self = (HwUnfinished){
-    hw_id_tree_new (chunk_free),
-    g_hash_table_new_full (NULL, NULL, NULL, backlog_free),
-    g_ptr_array_new (),
-    g_array_new (FALSE, FALSE, sizeof (guint)),
+    .chunks = hw_id_tree_new (chunk_free),
+    .backlogs = g_hash_table_new_full (NULL, NULL, NULL, backlog_free),
+    .slots = g_ptr_array_new (),
+    .free_slots = g_array_new (FALSE, FALSE, sizeof (guint)),
   };
 }
 
@@ -147,7 +147,8 @@ hw_unfinished_ref (HwUnfinished *self, const HwEvent *event)
   if (chunk == NULL)
     {
       chunk = g_new (Chunk, 1);
-      *chunk = (Chunk){ first_id, 0, g_new (Entry, 4), 4 };
+      *chunk =
+        (Chunk){ .first_id = first_id, .present = 0, .entries = g_new (Entry, 4), .capacity = 4 };
       g_tree_insert (self->chunks, &chunk->first_id, chunk);
     }
   if ((chunk->present & get_bit (event->id)) != 0)
@@ -161,8 +162,10 @@ hw_unfinished_ref (HwUnfinished *self, const HwEvent *event)
   entry = get_entry (chunk, event->id);
   memmove (entry + 1, entry,
            (gsize) (chunk->entries + count_entries (chunk) - entry) * sizeof *entry);
-  *entry = (Entry){ hw_event_get_size (event), 1, backlog->slot,
-                    hw_unfinished_get_bucket (hw_event_get_topic (event)) };
+  *entry = (Entry){ .size = hw_event_get_size (event),
+                    .ref_count = 1,
+                    .slot = backlog->slot,
+                    .bucket = hw_unfinished_get_bucket (hw_event_get_topic (event)) };
   if (self->buckets != NULL)
     self->buckets[entry->bucket] += hw_event_get_size (event) + 1;
   set_present (self, chunk, chunk->present | get_bit (event->id));
@@ -217,9 +220,11 @@ hw_unfinished_next (const HwUnfinished *self, guint64 id)
   id = MAX (id, chunk->first_id);
   id += (guint) __builtin_ctzll (chunk->present >> id % CHUNK_IDS);
   entry = get_entry (chunk, id);
-  return (HwUnfinishedEvent){ id, entry->size,
-                              ((const Backlog *) self->slots->pdata[entry->slot])->principal,
-                              entry->bucket };
+  return (HwUnfinishedEvent){ .id = id,
+                              .size = entry->size,
+                              .principal =
+                                ((const Backlog *) self->slots->pdata[entry->slot])->principal,
+                              .bucket = entry->bucket };
 }
 
 guint64

@@ -219,7 +219,9 @@ add_watch (HwJobQuery *self, HwGroup *group, GError **error)
   hw_usage_charge (usage, self->account, cost);
   self->charged.memory += cost.memory;
   watch = g_new (HwJobWatch, 1);
-  *watch = (HwJobWatch){ self->id, group, HW_STATUS_WAITING, &self->n_unfinished };
+  *watch = (HwJobWatch){
+    .id = self->id, .group = group, .status = HW_STATUS_WAITING, .n_unfinished = &self->n_unfinished
+  };
   g_ptr_array_add (self->watches, watch);
   hw_job_watch_start (watch);
   return TRUE;

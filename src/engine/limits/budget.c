@@ -349,8 +349,10 @@ hw_usage_count_room (HwUsage *self, guint32 account, HwCost cost)
 
   for (gint64 step = 1 << 30; step > 0; step /= 2)
     if (hw_usage_check (self, account,
-                        (HwCost){ cost.memory * (n + step), cost.events * (n + step),
-                                  cost.disk * (n + step), cost.bus_disk * (n + step) },
+                        (HwCost){ .memory = cost.memory * (n + step),
+                                  .events = cost.events * (n + step),
+                                  .disk = cost.disk * (n + step),
+                                  .bus_disk = cost.bus_disk * (n + step) },
                         HW_PRIORITY_NORMAL, NULL))
       n += step;
   self->budget->debtor = debtor;

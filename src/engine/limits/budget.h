@@ -170,8 +170,10 @@ hw_budget_get_overdraft (const HwBudget *self)
 static inline HwCost
 hw_cost_subtract (HwCost a, HwCost b)
 {
-  return (HwCost){ a.memory - b.memory, a.events - b.events, a.disk - b.disk,
-                   a.bus_disk - b.bus_disk };
+  return (HwCost){ .memory = a.memory - b.memory,
+                   .events = a.events - b.events,
+                   .disk = a.disk - b.disk,
+                   .bus_disk = a.bus_disk - b.bus_disk };
 }
 
 /* The cost of events that wait while their bus changes its storage or counts its backlog.

@@ -123,9 +123,11 @@ hw_holdings_blame (
   g_array_set_clear_func (details->culprits, culprit_clear);
   for (guint i = 0; i < MIN (n, CULPRITS_MAX); i++)
     {
-      const HwCulprit culprit = { kind, g_strdup (largest[i].name),
-                                  g_strdup (kind == HW_CULPRIT_BUS ? largest[i].name : bus),
-                                  largest[i].amount, unit };
+      const HwCulprit culprit = { .kind = kind,
+                                  .name = g_strdup (largest[i].name),
+                                  .bus = g_strdup (kind == HW_CULPRIT_BUS ? largest[i].name : bus),
+                                  .amount = largest[i].amount,
+                                  .unit = unit };
 
       g_array_append_val (details->culprits, culprit);
     }

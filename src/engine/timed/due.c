@@ -326,7 +326,10 @@ static void
 publish (HwSchedule *self, HwScheduleItem *item, HwInstant now)
 {
   const HwScheduleEntry *entry = &item->entry;
-  HwCaller caller = { entry->uid, entry->event->principal, NULL, entry->may_all };
+  HwCaller caller = { .uid = entry->uid,
+                      .principal = entry->event->principal,
+                      .standing = NULL,
+                      .may_all = entry->may_all };
   g_autoptr (HwBatch) batch = hw_batch_new (1, on_published, NULL);
   G_GNUC_UNUSED g_autoptr (HwStanding) standing = NULL;
   g_autoptr (GError) error = NULL;
@@ -376,9 +379,11 @@ publish (HwSchedule *self, HwScheduleItem *item, HwInstant now)
       return;
     }
   batch->user_data = attempt = g_new (Attempt, 1);
-  *attempt = (Attempt){
-    g_rc_box_acquire (self), item, { attempt }, batch, hw_event_get_size (entry->event)
-  };
+  *attempt = (Attempt){ .schedule = g_rc_box_acquire (self),
+                        .item = item,
+                        .link = { attempt },
+                        .batch = batch,
+                        .size = hw_event_get_size (entry->event) };
   batch->is_wanted = is_wanted;
   /* A name for `replace` is used again, so it must not make later events duplicates. */
   batch->key = entry->is_named ? NULL : g_strdup (entry->key);

@@ -80,7 +80,11 @@ commit (HwSchedule *self,
 {
   Change *change = g_new (Change, 1);
 
-  *change = (Change){ g_rc_box_acquire (self), NULL, g_ptr_array_ref (removed), done, user_data };
+  *change = (Change){ .schedule = g_rc_box_acquire (self),
+                      .added = NULL,
+                      .removed = g_ptr_array_ref (removed),
+                      .done = done,
+                      .user_data = user_data };
   for (guint i = 0; i < removed->len; i++)
     {
       HwScheduleItem *item = removed->pdata[i];
@@ -476,13 +480,13 @@ hw_schedule_list (HwSchedule *self,
     {
       const HwScheduleItem *item = g_tree_node_value (node);
       const HwScheduleEntry *entry = &item->entry;
-      HwScheduled listed = { hw_timetable_get_position (item),
-                             entry->at_ms,
-                             entry->key,
-                             entry->event,
-                             entry->reason,
-                             entry->refused_ms,
-                             entry->every_ms };
+      HwScheduled listed = { .position = hw_timetable_get_position (item),
+                             .at_ms = entry->at_ms,
+                             .key = entry->key,
+                             .event = entry->event,
+                             .reason = entry->reason,
+                             .refused_ms = entry->refused_ms,
+                             .every_ms = entry->every_ms };
 
       if (entry->calendar != NULL)
         {
@@ -749,8 +753,10 @@ check_permission (HwSchedule *self,
                   GError **error)
 {
   const HwLog *log = self->timetable.log;
-  HwCaller caller = { entry->uid, NULL, g_hash_table_lookup (standings, entry->names),
-                      entry->may_all };
+  HwCaller caller = { .uid = entry->uid,
+                      .principal = NULL,
+                      .standing = g_hash_table_lookup (standings, entry->names),
+                      .may_all = entry->may_all };
 
   if (caller.standing == NULL &&
       !self->host->restore_standing (self->engine, entry->names, &caller, error))
@@ -1022,8 +1028,11 @@ hw_schedule_new (const HwScheduleHost *host,
   *self = (HwSchedule){ .host = host, .engine = engine, .bus = bus, .tasks = bus->tasks };
   self->replacements = replacements;
   hw_timetable_init (&self->timetable, bus->log);
-  self->zones = (HwZones){ g_hash_table_new (g_str_hash, g_str_equal), bus->log, load_zone,
-                           on_zone_loaded, self };
+  self->zones = (HwZones){ .by_name = g_hash_table_new (g_str_hash, g_str_equal),
+                           .log = bus->log,
+                           .load = load_zone,
+                           .loaded = on_zone_loaded,
+                           .owner = self };
   return self;
 }
 

@@ -260,7 +260,7 @@ hw_timetable_add (HwTimetable *self, HwScheduleEntry *entry, guint flags)
     }
   lane->n_items++;
   self->last_number = MAX (self->last_number, entry->number);
-  *item = (HwScheduleItem){ *entry, lane, &lane->shared, flags };
+  *item = (HwScheduleItem){ .entry = *entry, .lane = lane, .queue = &lane->shared, .flags = flags };
   *entry = (HwScheduleEntry){ 0 };
   count_entry (self, item, 1);
   return item;

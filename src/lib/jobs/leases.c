@@ -238,8 +238,10 @@ hold_postponed (HwLeases *self, const Update *update)
     return FALSE;
   for (guint i = 0; i < update->receipts->len; i++)
     {
-      const Held held = { now_us, g_cancellable_new (), NULL,
-                          now_us + delay_ms * G_TIME_SPAN_MILLISECOND };
+      const Held held = { .taken_us = now_us,
+                          .cancellable = g_cancellable_new (),
+                          .progress = NULL,
+                          .release_us = now_us + delay_ms * G_TIME_SPAN_MILLISECOND };
 
       g_hash_table_insert (self->held, g_strdup (update->receipts->pdata[i]),
                            g_memdup2 (&held, sizeof held));
@@ -457,8 +459,10 @@ add_jobs (HwLeases *self, GVariant *taken)
       g_autoptr (GVariant) attempt = g_variant_get_child_value (job, 1);
       g_autoptr (GVariant) event = g_variant_get_child_value (job, 2);
       Held held = { now_us, g_cancellable_new () };
-      HwLease lease = { g_variant_dup_string (receipt, NULL), g_variant_get_uint32 (attempt),
-                        hw_received_from_result (event), g_object_ref (held.cancellable) };
+      HwLease lease = { .receipt = g_variant_dup_string (receipt, NULL),
+                        .attempt = g_variant_get_uint32 (attempt),
+                        .event = hw_received_from_result (event),
+                        .cancellable = g_object_ref (held.cancellable) };
 
       g_hash_table_insert (self->held, g_strdup (lease.receipt), g_memdup2 (&held, sizeof held));
       g_queue_push_tail (&self->ready, g_memdup2 (&lease, sizeof lease));

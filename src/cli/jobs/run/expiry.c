@@ -86,7 +86,9 @@ expire_folder (HwRunExpiry *self, const char *folder)
 {
   HwCli *cli = self->cli;
   g_autofree char *name = hw_run_dup_name_of_folder (folder);
-  HwRunQueue queue = { cli, hw_cli_get_client (cli), name, (char *) folder };
+  HwRunQueue queue = {
+    .cli = cli, .client = hw_cli_get_client (cli), .name = name, .folder = (char *) folder
+  };
   gboolean is_closed = hw_run_queue_is_closed (&queue);
   gboolean is_obsolete = is_closed && is_older (folder, NULL, KEEP_SECONDS);
   g_autoptr (GDir) records = g_dir_open (folder, 0, NULL);

@@ -129,12 +129,12 @@ hw_run_follow (HwRunQueue *queue, HwRunJob *job, const HwRunCommand *command, GE
   g_autoptr (GVariant) selector = g_variant_ref_sink (
     g_variant_new_parsed ("{'ids': <[%t]>, 'group': <%s>}", job->row.id, HW_RUN_GROUP));
   gboolean holds_back = command != NULL && command->attempts > 1 && !isatty (STDOUT_FILENO);
-  Follow self = { queue,
-                  job,
-                  command,
-                  selector,
-                  { .skipped = holds_back ? STDOUT_FILENO : 0 },
-                  { .skipped = STDERR_FILENO } };
+  Follow self = { .queue = queue,
+                  .job = job,
+                  .command = command,
+                  .selector = selector,
+                  .cursor = { .skipped = holds_back ? STDOUT_FILENO : 0 },
+                  .held = { .skipped = STDERR_FILENO } };
   g_autoptr (GError) cause = NULL;
   g_autoptr (GError) print_error = NULL;
   int outcome = 0;

@@ -139,19 +139,20 @@ hw_run_options_apply (HwCli *cli, char **argv, HwCliRunFunc func)
   g_autoptr (GArray) after = g_array_new (FALSE, FALSE, sizeof (guint64));
   HwRunOptions options = { .after = after };
   const HwCliSyntax syntax = {
-    "run",
-    "[--] COMMAND [ARGUMENT...]",
-    _ ("Queue a command and print the id of its job, or run a command for each line of standard "
-       "input."),
-    _ (
+    .command = "run",
+    .parameters = "[--] COMMAND [ARGUMENT...]",
+    .summary =
+      _ ("Queue a command and print the id of its job, or run a command for each line of standard "
+         "input."),
+    .description = _ (
       "The command runs in this folder and with this environment, also if the terminal is closed.\n"
       "With --each, {} is the item, {.} the item without its extension, {/} its last component,\n"
       "{//} its folder, {/.} its last component without the extension, {#} its number, and {%} its "
       "slot."),
-    0,
-    0,
-    check_options,
-    &options,
+    .words_min = 0,
+    .words_max = 0,
+    .check = check_options,
+    .options = &options,
   };
   const GOptionEntry entries[] = {
     { "queue", 0, 0, G_OPTION_ARG_STRING, &options.queue,

@@ -161,15 +161,15 @@ hw_cli_print_output (HwCli *cli, char **argv)
 {
   Options options = { 0 };
   const HwCliSyntax syntax = {
-    "output",
-    "[BUS] [ID]",
-    _ ("Print what a job of \"headway run\" has written so far."),
-    _ ("Its standard output and standard error go to those of this command.\n"
-       "BUS defaults to run, and ID to the latest job."),
-    0,
-    2,
-    check_options,
-    &options,
+    .command = "output",
+    .parameters = "[BUS] [ID]",
+    .summary = _ ("Print what a job of \"headway run\" has written so far."),
+    .description = _ ("Its standard output and standard error go to those of this command.\n"
+                      "BUS defaults to run, and ID to the latest job."),
+    .words_min = 0,
+    .words_max = 2,
+    .check = check_options,
+    .options = &options,
   };
   const GOptionEntry entries[] = {
     { "follow", 'f', 0, G_OPTION_ARG_NONE, &options.follows,

@@ -216,7 +216,11 @@ hw_run_queue_open (HwCli *cli, const char *name, GError **error)
       return NULL;
     }
   self = g_new (HwRunQueue, 1);
-  *self = (HwRunQueue){ cli, client, g_strdup (name), g_steal_pointer (&folder), group != NULL };
+  *self = (HwRunQueue){ .cli = cli,
+                        .client = client,
+                        .name = g_strdup (name),
+                        .folder = g_steal_pointer (&folder),
+                        .is_restored = group != NULL };
   return self;
 }
 

@@ -189,7 +189,9 @@ hw_run_resume_all (HwCli *cli)
   for (guint i = 0; folders != NULL && i < folders->len; i++)
     {
       g_autofree char *name = hw_run_dup_name_of_folder (folders->pdata[i]);
-      HwRunQueue queue = { cli, hw_cli_get_client (cli), name, folders->pdata[i] };
+      HwRunQueue queue = {
+        .cli = cli, .client = hw_cli_get_client (cli), .name = name, .folder = folders->pdata[i]
+      };
       g_autoptr (GError) cause = NULL;
 
       if (!hw_run_queue_is_closed (&queue) && !hw_run_resume_queue (&queue, &cause) &&

@@ -111,13 +111,13 @@ run_one (HwRunSubmission *submission, const HwRunOptions *options)
 static gboolean
 describe_caller (const HwRunOptions *options, mode_t mask, HwRunCommand *command, GError **error)
 {
-  *command = (HwRunCommand){ g_strdupv (options->command),
-                             g_get_environ (),
-                             getcwd (NULL, 0),
-                             mask,
-                             1,
-                             options->is_batch,
-                             hw_run_place_get (),
+  *command = (HwRunCommand){ .arguments = g_strdupv (options->command),
+                             .environment = g_get_environ (),
+                             .folder = getcwd (NULL, 0),
+                             .umask = mask,
+                             .attempts = 1,
+                             .takes_item = options->is_batch,
+                             .place = hw_run_place_get (),
                              .has_numbers = options->is_batch &&
                                             hw_run_command_find_numbers (options->command) };
   return command->folder != NULL ||
@@ -145,14 +145,14 @@ read_earlier (HwCli *cli, const char *name, guint64 id, HwRunCommand *command, G
                    HW_CLI_NUMBER (id));
       return NULL;
     }
-  *command = (HwRunCommand){ hw_run_command_expand (&earlier, item, job->index + 1, 1),
-                             g_steal_pointer (&earlier.environment),
-                             g_steal_pointer (&earlier.folder),
-                             earlier.umask,
-                             1,
-                             FALSE,
-                             earlier.place,
-                             earlier.has_input };
+  *command = (HwRunCommand){ .arguments = hw_run_command_expand (&earlier, item, job->index + 1, 1),
+                             .environment = g_steal_pointer (&earlier.environment),
+                             .folder = g_steal_pointer (&earlier.folder),
+                             .umask = earlier.umask,
+                             .attempts = 1,
+                             .takes_item = FALSE,
+                             .place = earlier.place,
+                             .has_input = earlier.has_input };
   /* A command that has never run must still wait for the jobs of its --after. */
   if (!hw_run_mark_has_started (&job->row.mark))
     {

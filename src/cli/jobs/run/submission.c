@@ -25,10 +25,12 @@ create (HwRunQueue *queue, const HwRunCommand *command, char *record)
 {
   HwRunSubmission *self = g_new (HwRunSubmission, 1);
 
-  *self = (HwRunSubmission){ queue, command, record,
-                             command->takes_item ? hw_run_record_dup_topic (record)
-                                                 : g_strdup ("command"),
-                             hw_run_record_open (record, "command", O_RDWR, NULL) };
+  *self = (HwRunSubmission){ .queue = queue,
+                             .command = command,
+                             .record = record,
+                             .topic = command->takes_item ? hw_run_record_dup_topic (record)
+                                                          : g_strdup ("command"),
+                             .lock = hw_run_record_open (record, "command", O_RDWR, NULL) };
   return self;
 }
 
@@ -435,9 +437,11 @@ hw_run_submission_resend (HwRunSubmission *self, guint64 *n_unsent, guint64 *n_d
     {
       g_autofree char *item =
         hw_run_job_reload (&job, error) ? hw_run_job_dup_item (&job, error) : NULL;
-      HwRunRow row = {
-        0, job.row.item_offset, job.row.item_length, HW_RUN_RESENT, { job.row.mark.n_starts }
-      };
+      HwRunRow row = { .id = 0,
+                       .item_offset = job.row.item_offset,
+                       .item_length = job.row.item_length,
+                       .shown_start = HW_RUN_RESENT,
+                       .mark = { job.row.mark.n_starts } };
 
       if (item == NULL)
         return FALSE;

@@ -282,12 +282,12 @@ hw_run_task_start (HwRunRoster *roster,
   HwRunCause cause;
   int code;
 
-  *self = (HwRunTask){ roster,
-                       series,
-                       hw_run_roster_occupy (roster, series),
-                       job,
-                       g_ptr_array_new_with_free_func (g_object_unref),
-                       g_cancellable_new (),
+  *self = (HwRunTask){ .roster = roster,
+                       .series = series,
+                       .slot = hw_run_roster_occupy (roster, series),
+                       .job = job,
+                       .deliveries = g_ptr_array_new_with_free_func (g_object_unref),
+                       .terminate = g_cancellable_new (),
                        .func = func,
                        .user_data = user_data,
                        .output_fd = -1 };

@@ -649,7 +649,14 @@ hw_run_work (HwRunQueue *queue)
   g_autoptr (GCancellable) stop = g_cancellable_new ();
   g_auto (GStrv) successor = hw_run_dup_own_command (queue, "--resume", NULL);
   g_auto (HwRunRoster) roster = { 0 };
-  Worker self = { queue, NULL, tasks, failures, asked, stop, &roster, { queue->cli, stop } };
+  Worker self = { .queue = queue,
+                  .worker = NULL,
+                  .tasks = tasks,
+                  .failures = failures,
+                  .asked = asked,
+                  .stop = stop,
+                  .roster = &roster,
+                  .expiry = { queue->cli, stop } };
   guint signals, tick;
 
   /* The worker has inherited the nice value of the caller that started it, but serves all callers.
