@@ -232,7 +232,9 @@ class DiskTest(Case):
         publishers = [self.enterContext(contextlib.closing(daemon.http())) for _ in range(2)]
         for publisher in publishers:
             publisher.request("POST", "/bus/orders/events", '{"topic":"t","data":1}', {"Content-Type": "application/json"})
-            # By this answer, headwayd has read the request before it.
+            # Connections have no order, so the second event must not be sent before the first is being written.
+            wait_until(lambda: os.path.exists(os.path.join(self.disk, "waiting")), "the sync")
+            # By this answer, headwayd has had a turn for the request before it.
             ask(self.enterContext(contextlib.closing(daemon.http())), "GET", "/bus/orders")
         for bus, (method, signature, *values) in calls.items():
             client.connection.call(NAME, path_of_bus(bus), BUS, method, GLib.Variant(signature, tuple(values)), None, 0, -1, None, None)
