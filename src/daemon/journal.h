@@ -24,6 +24,4 @@ void hw_journal_free (HwJournal *self);
 /* Once a second or so: ends a window of events that is over. */
 void hw_journal_tick (HwJournal *self, HwInstant now);
 
-G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwJournal, hw_journal_free)
-
 G_END_DECLS

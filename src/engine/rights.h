@@ -150,7 +150,6 @@ gboolean hw_rights_check_topics (const HwRights *self,
                                  GError **error);
 
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (HwOwner, hw_owner_clear)
-G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (HwGrant, hw_grant_clear)
 G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwStanding, hw_standing_unref)
 
 G_END_DECLS

@@ -68,6 +68,4 @@ void hw_http_context_unref (HwHttpContext *self);
 /* The value of a `Date` header, valid until the next call. */
 const char *hw_http_context_get_date (HwHttpContext *self);
 
-G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwHttpContext, hw_http_context_unref)
-
 G_END_DECLS

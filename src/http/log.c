@@ -4,15 +4,12 @@
 #include "http/log.h"
 
 #include "base/clock.h"
-#include "base/error.h"
 #include "base/poller.h"
 #include "base/position.h"
 #include "base/units.h"
 #include "http/connection.h"
 #include "http/reading.h"
 #include "wire/frame.h"
-
-#include <string.h>
 
 #define LIMIT_DEFAULT  1000
 #define PAGE_BYTES_MAX ((gsize) 1024 * 1024)

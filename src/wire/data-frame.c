@@ -3,8 +3,6 @@
 
 #include "wire/data-frame.h"
 
-#include <string.h>
-
 #define NOTICE_PREFIX "headway."
 #define TOPIC_PREFIX  NOTICE_PREFIX "topic."
 

@@ -231,6 +231,4 @@ HwFrame *hw_frame_cache_add (HwFrameCache *self, HwEvent *event, const char *epo
 void hw_frame_cache_clear (HwFrameCache *self);
 guint64 hw_frame_cache_get_built (const HwFrameCache *self);
 
-G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwFrameCache, hw_frame_cache_free)
-
 G_END_DECLS

@@ -114,6 +114,4 @@ void hw_line_publisher_stop (HwLinePublisher *self, GError *reason);
 /* Returns: (transfer full): the reason to stop if hw_memory_claim_body() refuses the input. */
 GError *hw_line_publisher_new_shortage_error (void);
 
-G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwLinePublisher, hw_line_publisher_free)
-
 G_END_DECLS

@@ -7,7 +7,6 @@
 #include "cli/dbus.h"
 
 #include <glib/gi18n.h>
-#include <string.h>
 
 #define HINT_MS 1000
 

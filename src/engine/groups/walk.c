@@ -4,7 +4,6 @@
 #include "engine/groups/walk.h"
 
 #include "engine/groups/costs.h"
-#include "engine/groups/finished.h"
 #include "engine/groups/job.h"
 #include "engine/groups/levels.h"
 #include "engine/groups/reports.h"

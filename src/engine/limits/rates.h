@@ -108,6 +108,4 @@ void hw_rate_limiter_forget_bus (HwRateLimiter *self, gconstpointer bus);
 guint hw_rate_limiter_size (const HwRateLimiter *self);
 guint hw_rate_limiter_n_uids (const HwRateLimiter *self);
 
-G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwRateLimiter, hw_rate_limiter_free)
-
 G_END_DECLS

@@ -3,8 +3,6 @@
 
 #include "engine/log/postings.h"
 
-#include <string.h>
-
 /* Only this many prefixes of a topic get a key, which limits the number of postings per event. */
 #define PREFIXES_MAX 6
 

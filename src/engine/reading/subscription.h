@@ -86,8 +86,6 @@ typedef struct
 #define HW_TYPE_SUBSCRIPTION (hw_subscription_get_type ())
 #define HW_SUBSCRIPTION(object)                                                                    \
   (G_TYPE_CHECK_INSTANCE_CAST ((object), HW_TYPE_SUBSCRIPTION, HwSubscription))
-#define HW_SUBSCRIPTION_CLASS(klass)                                                               \
-  (G_TYPE_CHECK_CLASS_CAST ((klass), HW_TYPE_SUBSCRIPTION, HwSubscriptionClass))
 #define HW_SUBSCRIPTION_GET_CLASS(object)                                                          \
   (G_TYPE_INSTANCE_GET_CLASS ((object), HW_TYPE_SUBSCRIPTION, HwSubscriptionClass))
 

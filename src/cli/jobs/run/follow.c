@@ -3,7 +3,6 @@
 
 #include "cli/jobs/run/follow.h"
 
-#include "cli/jobs/group.h"
 #include "cli/jobs/run/launcher.h"
 #include "cli/jobs/run/output.h"
 #include "cli/jobs/run/signals.h"

@@ -5,7 +5,6 @@
 
 #include "base/json-slice.h"
 #include "cli/dbus.h"
-#include "cli/jobs/group-options.h"
 
 #include <errno.h>
 #include <fcntl.h>
