@@ -192,9 +192,9 @@ on_lost (gpointer data, const GError *cause)
 void
 hw_heartbeat_init (HwHeartbeat *self, HwMachine *machine)
 {
-  static const HwLinkClass link_class = {
-    .connected = on_connected, .answered = on_answered, .notified = NULL, .lost = on_lost
-  };
+  static const HwLinkClass link_class = { .connected = on_connected,
+                                          .answered = on_answered,
+                                          .lost = on_lost };
 
   *self = (HwHeartbeat){ machine, hw_link_new (&link_class, self) };
 }

@@ -81,7 +81,6 @@ static void
 begin_pass (HwIngester *self, HwInboxPass *pass)
 {
   *pass = (HwInboxPass){ .number = pass->number + 1,
-                         .newest = 0,
                          .oldest_moving = G_MAXUINT64,
                          .oldest_blocked = G_MAXUINT64 };
   if (g_get_monotonic_time () >= self->skipped_until_us && self->asked == HW_ROWS_READY)

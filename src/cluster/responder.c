@@ -114,8 +114,6 @@ on_committed (const GError *error, gpointer user_data)
       hw_mailbox_send (self->responder->mailbox, (HwMail){ .kind = self->reply_kind,
                                                            .number = self->mail->number,
                                                            .peer = self->mail->peer,
-                                                           .bus = NULL,
-                                                           .term = NULL,
                                                            .body = self->reply,
                                                            .claim = self->claim });
       self->claim = (HwClaim){ 0 };

@@ -224,10 +224,7 @@ hw_dbus_connection_call (HwDBusConnection *self,
   if (func == NULL)
     return;
   call = g_new (Call, 1);
-  *call = (Call){ .destination = g_strdup (destination),
-                  .func = func,
-                  .user_data = user_data,
-                  .is_answered = FALSE };
+  *call = (Call){ .destination = g_strdup (destination), .func = func, .user_data = user_data };
   g_hash_table_insert (self->calls, GUINT_TO_POINTER (self->serial), call);
   self->has_lost_calls |= hw_dbus_connection_is_closed (self);
 }

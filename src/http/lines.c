@@ -174,11 +174,9 @@ turn_done (gpointer user_data, HwLinesState state)
   answer (self);
 }
 
-static const HwLinePublisherClass publisher_class = { .read = NULL,
-                                                      .has_room = is_wanted,
-                                                      .answer = add_answer,
-                                                      .turn_done = turn_done,
-                                                      .scheduled = add_scheduled };
+static const HwLinePublisherClass publisher_class = {
+  .has_room = is_wanted, .answer = add_answer, .turn_done = turn_done, .scheduled = add_scheduled
+};
 
 static void
 add_lines (HwHttpRequest *request, const char *bytes, gsize length)

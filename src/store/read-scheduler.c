@@ -133,7 +133,6 @@ hw_read_scheduler_add (HwStore *store,
                        gpointer user_data)
 {
   return add_read (HW_STATE_STORE (store), &(HwRead){ .log = log,
-                                                      .number = 0,
                                                       .after = after,
                                                       .max_bytes = max_bytes,
                                                       .done = done,
@@ -148,10 +147,8 @@ hw_read_scheduler_search (HwStore *store,
                           gpointer user_data)
 {
   return add_read (HW_STATE_STORE (store), &(HwRead){ .log = log,
-                                                      .number = 0,
                                                       .after = search->after,
                                                       .max_bytes = search->max_bytes,
-                                                      .done = NULL,
                                                       .user_data = user_data,
                                                       .search_done = done,
                                                       .keys = search->keys,

@@ -96,8 +96,7 @@ hw_ranking_add (HwRanking *self, HwRankingPath path, gpointer job, gsize size)
       if (node != NULL)
         continue;
       node = g_new (HwRankingNode, 1);
-      *node = (HwRankingNode){ .bytes = 0,
-                               .parent = parent,
+      *node = (HwRankingNode){ .parent = parent,
                                .key = path.keys[level],
                                .members = level + 1 < HW_RANKING_LEVELS ? g_tree_new (compare_sizes)
                                                                         : hw_id_tree_new (NULL),

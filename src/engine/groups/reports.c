@@ -48,7 +48,6 @@ add (HwGroup *group, guint64 number, HwReportType type, const char *topic, const
 
   *self = (HwReport){ .record = { number, type >= HW_REPORT_DONE ? &kind : NULL },
                       .type = type,
-                      .flush = 0,
                       .topic = g_strdup (topic),
                       .data = g_strdup (data) };
   g_tree_insert (group->reports->waiting, &self->record.number, self);

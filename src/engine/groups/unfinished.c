@@ -147,8 +147,7 @@ hw_unfinished_ref (HwUnfinished *self, const HwEvent *event)
   if (chunk == NULL)
     {
       chunk = g_new (Chunk, 1);
-      *chunk =
-        (Chunk){ .first_id = first_id, .present = 0, .entries = g_new (Entry, 4), .capacity = 4 };
+      *chunk = (Chunk){ .first_id = first_id, .entries = g_new (Entry, 4), .capacity = 4 };
       g_tree_insert (self->chunks, &chunk->first_id, chunk);
     }
   if ((chunk->present & get_bit (event->id)) != 0)

@@ -328,7 +328,6 @@ publish (HwSchedule *self, HwScheduleItem *item, HwInstant now)
   const HwScheduleEntry *entry = &item->entry;
   HwCaller caller = { .uid = entry->uid,
                       .principal = entry->event->principal,
-                      .standing = NULL,
                       .may_all = entry->may_all };
   g_autoptr (HwBatch) batch = hw_batch_new (1, on_published, NULL);
   G_GNUC_UNUSED g_autoptr (HwStanding) standing = NULL;

@@ -81,7 +81,6 @@ commit (HwSchedule *self,
   Change *change = g_new (Change, 1);
 
   *change = (Change){ .schedule = g_rc_box_acquire (self),
-                      .added = NULL,
                       .removed = g_ptr_array_ref (removed),
                       .done = done,
                       .user_data = user_data };
@@ -754,7 +753,6 @@ check_permission (HwSchedule *self,
 {
   const HwLog *log = self->timetable.log;
   HwCaller caller = { .uid = entry->uid,
-                      .principal = NULL,
                       .standing = g_hash_table_lookup (standings, entry->names),
                       .may_all = entry->may_all };
 

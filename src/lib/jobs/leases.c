@@ -240,7 +240,6 @@ hold_postponed (HwLeases *self, const Update *update)
     {
       const Held held = { .taken_us = now_us,
                           .cancellable = g_cancellable_new (),
-                          .progress = NULL,
                           .release_us = now_us + delay_ms * G_TIME_SPAN_MILLISECOND };
 
       g_hash_table_insert (self->held, g_strdup (update->receipts->pdata[i]),

@@ -150,7 +150,6 @@ read_earlier (HwCli *cli, const char *name, guint64 id, HwRunCommand *command, G
                              .folder = g_steal_pointer (&earlier.folder),
                              .umask = earlier.umask,
                              .attempts = 1,
-                             .takes_item = FALSE,
                              .place = earlier.place,
                              .has_input = earlier.has_input };
   /* A command that has never run must still wait for the jobs of its --after. */

@@ -650,7 +650,6 @@ hw_run_work (HwRunQueue *queue)
   g_auto (GStrv) successor = hw_run_dup_own_command (queue, "--resume", NULL);
   g_auto (HwRunRoster) roster = { 0 };
   Worker self = { .queue = queue,
-                  .worker = NULL,
                   .tasks = tasks,
                   .failures = failures,
                   .asked = asked,
