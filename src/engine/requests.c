@@ -39,14 +39,20 @@ refuse (const char *message, GError **error)
   return HW_REFUSE (error, HW_ERROR_INVALID_OPTION, "%s", message);
 }
 
+/* Returns: the arguments for a function of a group that passes its result to @done. */
+static HwGroupCall
+make_group_call (const Call *self, HwReplyFunc done, gpointer user_data)
+{
+  return (HwGroupCall){
+    .caller = self->caller, .request = self->request, .done = done, .user_data = user_data
+  };
+}
+
 /* Returns: the arguments for a function of a group that sends the reply itself. */
 static HwGroupCall
 forward (const Call *self)
 {
-  return (HwGroupCall){ .caller = self->caller,
-                        .request = self->request,
-                        .done = self->reply_to->func,
-                        .user_data = self->reply_to->user_data };
+  return make_group_call (self, self->reply_to->func, self->reply_to->user_data);
 }
 
 /* --- Permissions ----------------------------------------------------------------------------- */
@@ -290,11 +296,7 @@ await_reports (Call *self, HwReplyFunc done, gpointer user_data, GError **error)
   while (n-- > 0)
     if (self->group == NULL || self->group == groups[n])
       g_ptr_array_add (selection.groups, groups[n]);
-  return hw_groups_query (hw_bus_ensure_groups (self->bus),
-                          (HwGroupCall){ .caller = self->caller,
-                                         .request = self->request,
-                                         .done = done,
-                                         .user_data = user_data },
+  return hw_groups_query (hw_bus_ensure_groups (self->bus), make_group_call (self, done, user_data),
                           &selection, error) != NULL;
 }
 
@@ -391,12 +393,8 @@ take (Call *self, GError **error)
 
   if (!ensure_group (self, error) || !hw_group_ack (self->group, request, error))
     return FALSE;
-  self->reply_to->take = hw_group_take (self->group,
-                                        (HwGroupCall){ .caller = self->caller,
-                                                       .request = request,
-                                                       .done = on_answered,
-                                                       .user_data = self->reply_to },
-                                        worker, error);
+  self->reply_to->take =
+    hw_group_take (self->group, make_group_call (self, on_answered, self->reply_to), worker, error);
   return self->reply_to->take != NULL;
 }
 
@@ -580,12 +578,9 @@ query (Call *self, GError **error)
       !select_groups (self, &selection, !is_list, error) ||
       (operation == HW_OPERATION_LIST_JOBS && !check_ids (self, &selection, error)))
     return FALSE;
-  self->reply_to->query = hw_groups_query (hw_bus_ensure_groups (self->bus),
-                                           (HwGroupCall){ .caller = self->caller,
-                                                          .request = self->request,
-                                                          .done = on_answered,
-                                                          .user_data = self->reply_to },
-                                           &selection, error);
+  self->reply_to->query =
+    hw_groups_query (hw_bus_ensure_groups (self->bus),
+                     make_group_call (self, on_answered, self->reply_to), &selection, error);
   return self->reply_to->query != NULL;
 }
 
