@@ -83,4 +83,4 @@ class ChatCase(TwoMachines, SiteCase):
     def command(self, name):
         address, *lines = commands(f"{self.language} app", self.changes).splitlines()
         (line,) = (line for line in lines if f"{self.language} {name}" in line)
-        return "sh", "-c", f"{address}\n{line.removesuffix('&')}"
+        return "sh", "-c", f"{address}\nexec env {line.removesuffix('&')}"

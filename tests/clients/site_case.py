@@ -43,7 +43,8 @@ class SiteCase(BrowserCase):
             modules = pathlib.Path(self.folder, "node_modules")
             modules.symlink_to(f"{node_package.built()}/node_modules")
         else:
-            self.environment["PYTHONPATH"] = str(ROOT / "src/clients/python")
+            paths = str(ROOT / "src/clients/python"), self.environment["PYTHONPATH"]
+            self.environment["PYTHONPATH"] = ":".join(paths)
 
     def serve(self, port, *command):
         def is_ready():

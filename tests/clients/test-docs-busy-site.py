@@ -41,8 +41,8 @@ SMALLER_QUEUES = {
 # While the file `hold` exists, the model goes on counting, and prints the id of its job.
 WORKER_CHANGES = {
     "setTimeout(20,": f"setTimeout({PAUSE_MS},",
-    "concurrency: 100": f"concurrency: {CONCURRENCY}",
-    "model(question, signal)": "model(question, signal, id)",
+    "concurrency: 500": f"concurrency: {CONCURRENCY}",
+    "model(question, signal, mayRun)": "model(question, signal, mayRun, id)",
     "number <= count": "isHeld(id) || number <= count",
     "async function answer": "import { existsSync } from 'node:fs';\n"
     "const isHeld = (id) => existsSync('hold') && (console.log(id), true);\n"

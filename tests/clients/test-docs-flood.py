@@ -341,7 +341,7 @@ class Logins:
         self.app.wait_exit()
         self.shell(
             "headway token create mended --allow='work outcomes' "
-            "--allow='manage questions' --allow='publish,manage answers*' > web.token"
+            "--allow='manage questions' --allow='publish,subscribe,manage answers*' > web.token"
         )
         self.start(*self.command("app"))
         self.shell("headway retry outcomes --state=retrying")

@@ -20,7 +20,7 @@ GATES = {
     "else yield await": "else { while (number > 10 && existsSync('hold')) "
     "await setTimeout(20, 0, { signal }); yield await",
     "`${number} `, { signal });": "`${number} `, { signal }); }",
-    "import { Client }": "import { existsSync } from 'node:fs'; import { Client }",
+    "import { Client": "import { existsSync } from 'node:fs'; import { Client",
     "await asyncio.sleep": "while number > 10 and os.path.exists('hold'):\n"
     "                await asyncio.sleep(0.02)\n            await asyncio.sleep",
     "import re": "import os, re",
@@ -109,7 +109,8 @@ class Scenarios:
         self.open(self.url)
         self.page.wait_text("output", "^Done Done$")
         self.assertEqual(self.page.text(".text"), f"{counted(20)} {counted(5)}")
-        self.wait_readers(self.bus(), 0)
+        # Each of the two tabs keeps one stream, for the requests of agents.
+        self.wait_readers(self.bus(), 2)
 
     def test_the_stop_button_stops_the_model(self):
         self.start_chat()
@@ -299,9 +300,10 @@ class HiddenTabTest(PageCase):
 
 class ManualTest(harness.Case):
     def test_the_excerpts_are_those_of_the_chat(self):
-        page = (ROOT / "docs/streaming.md").read_text(encoding="utf-8")
+        pages = ROOT / "docs/streaming.md", ROOT / "docs/agents.md"
+        text = "".join(page.read_text(encoding="utf-8") for page in pages)
         sources = " ".join(path.read_text(encoding="utf-8") for path in CHAT.rglob("*.*"))
-        excerpts = re.findall(r"(?ms)^```(?:js|python)\n(.*?)^```", page)
+        excerpts = re.findall(r"(?ms)^```(?:js|python)\n(.*?)^```", text)
         self.assertTrue(excerpts)
         for excerpt in excerpts:
             self.assertIn(" ".join(excerpt.split()), " ".join(sources.split()))

@@ -4,6 +4,7 @@ import { createHash, randomUUID } from 'node:crypto';
 import { createServer } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { Client } from 'headway-client';
+import { decide, withdraw } from './permission.mjs';
 
 const ORIGIN = 'http://localhost:8080';
 const DAY = 86_400; // seconds
@@ -52,18 +53,34 @@ async function ask(user, question) {
   return [200, answer];
 }
 
+/** Every ticket also covers the requests of the user's agents. */
+async function createTicket(user, ...topics) {
+  const options = { topics: [...topics, `permission.${user}.*`], expires: '600s' };
+  return client.createTicket(await ensureBus(user), ORIGIN, options);
+}
+
 /** Returns the status and the result. */
 async function handle(route, user, body) {
   if (!answers.has(user)) answers.set(user, []);
   if (route === 'POST /api/list') return [200, answers.get(user)];
   if (route === 'POST /api/ask') return ask(user, body);
+  if (route === 'POST /api/watch') {
+    return [200, { bus: await ensureBus(user), ticket: await createTicket(user) }];
+  }
+  if (route === 'POST /api/allow' || route === 'POST /api/deny') {
+    const isAllowed = route === 'POST /api/allow';
+    const counts = await decide(client, await ensureBus(user), user, body, isAllowed);
+    return counts ? [200, null] : [409];
+  }
   const answer = answers.get(user).find(({ topic }) => topic === body);
   if (answer && route === 'POST /api/ticket') {
-    const options = { topics: [body, `${body}.*`], expires: '600s' };
-    return [200, await client.createTicket(await ensureBus(user), ORIGIN, options)];
+    return [200, await createTicket(user, body, `${body}.*`)];
   }
   if (answer && route === 'POST /api/stop') {
-    return [200, await client.cancelJobs('questions', { ids: [answer.id] })];
+    const count = await client.cancelJobs('questions', { ids: [answer.id] });
+    // The worker takes up to a second to notice, and the user must not allow anything meanwhile.
+    await withdraw(client, await ensureBus(user), user, answer.id);
+    return [200, count];
   }
   return [404];
 }
@@ -79,6 +96,7 @@ function inTurn(user, call) {
 async function relay({ topic: user, data, event: { type } }) {
   try {
     const bus = await ensureBus(user, relayClient);
+    await withdraw(relayClient, bus, user, data.id);
     await relayClient.publish(bus, `${user}.${data.id}`, data, { type });
   } catch (error) {
     const isFinal = error.status === 413 || ['invalid_name', 'invalid_topic'].includes(error.code);

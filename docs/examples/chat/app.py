@@ -10,6 +10,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
 
 import headway
+from permission import decide, withdraw
 
 ORIGIN = "http://localhost:8080"
 DAY = 86_400  # seconds
@@ -61,6 +62,12 @@ def ask(user: str, question: str) -> tuple[int, object]:
     return 200, answer
 
 
+def create_ticket(user: str, *topics: str) -> str:
+    """Every ticket also covers the requests of the user's agents."""
+    patterns = [*topics, f"permission.{user}.*"]
+    return client.create_ticket(ensure_bus(user), ORIGIN, topics=patterns, expires=600)
+
+
 def handle(path: str, user: str, body: str) -> tuple[int, object]:
     """Returns the status and the result."""
     own = answers.setdefault(user, [])
@@ -68,12 +75,19 @@ def handle(path: str, user: str, body: str) -> tuple[int, object]:
         return 200, own
     if path == "/api/ask":
         return ask(user, body)
+    if path == "/api/watch":
+        return 200, {"bus": ensure_bus(user), "ticket": create_ticket(user)}
+    if path in ("/api/allow", "/api/deny"):
+        counts = decide(client, ensure_bus(user), user, body, path == "/api/allow")
+        return 200 if counts else 409, None
     answer = next((answer for answer in own if answer["topic"] == body), None)
     if answer and path == "/api/ticket":
-        topics = [body, f"{body}.*"]
-        return 200, client.create_ticket(ensure_bus(user), ORIGIN, topics=topics, expires=600)
+        return 200, create_ticket(user, body, f"{body}.*")
     if answer and path == "/api/stop":
-        return 200, client.cancel_jobs("questions", [answer["id"]])
+        count = client.cancel_jobs("questions", [answer["id"]])
+        # The worker takes up to a second to notice, and the user must not allow anything meanwhile.
+        withdraw(client, ensure_bus(user), user, answer["id"])
+        return 200, count
     return 404, None
 
 
@@ -82,6 +96,7 @@ def relay(report: headway.Job) -> None:
     user, job, kind = report.topic, report.data["id"], report.event.type
     try:
         bus = ensure_bus(user, relay_client)
+        withdraw(relay_client, bus, user, job)
         relay_client.publish(bus, f"{user}.{job}", report.data, type=kind)
     except headway.Error as error:
         if error.status != 413 and error.code not in ("invalid_name", "invalid_topic"):

@@ -2,36 +2,42 @@
 // Writes the answers of the chat in docs/streaming.md.
 import { randomUUID } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
-import { Client } from 'headway-client';
+import { Client, PermanentFailure } from 'headway-client';
+import { Asker } from './permission.mjs';
 
 /**
  * A stand-in for the model, which counts up to the number in the question. For "9000 lines" or
- * "50 files", it yields the output of a tool instead, as fast as it can.
+ * "50 files", it yields the output of a tool instead, as fast as it can. After the word "push", it
+ * needs the user's permission.
  */
-async function* model(question, signal) {
+async function* model(question, signal, mayRun) {
   const [, count = 500, unit] = question.match(/(\d+) ?(\w*)/) ?? [];
   for (let number = 1; number <= count; number++) {
     if (unit === 'lines') yield { line: number };
     else if (unit === 'files') yield { file: 'x'.repeat(100_000) };
     else yield await setTimeout(20, `${number} `, { signal });
   }
+  if (!question.includes('push')) return;
+  yield (await mayRun(`git push origin count-to-${count}`)) ? 'Pushed.' : 'Not pushed.';
 }
 
 const client = new Client();
+const asker = new Asker(client);
 
 async function answer({ id, topic: user, data: { bus, question }, signal }) {
   // A job can run twice after a crash of headwayd, so each run has a topic of its own.
   const run = `${user}.${id}.${randomUUID()}`;
+  const mayRun = (action) => asker.ask({ bus, user, id, signal }, action);
   try {
     // A publisher waits as a whole when it is over a rate limit, so answers do not share one.
-    await client.publisher(bus).pipe(run, model(question, signal), { joinMs: 50, signal });
+    await client.publisher(bus).pipe(run, model(question, signal, mayRun), { joinMs: 50, signal });
   } catch (error) {
     signal.throwIfAborted();
     // The visitor can read the reason of a failed job, so only the log gets the error.
     console.error(run, error);
-    throw new Error('the answer failed');
+    throw new PermanentFailure('the answer failed');
   }
   return run;
 }
 
-await client.work('questions', 'writers', answer, { concurrency: 100, leaseMs: 5000 });
+await client.work('questions', 'writers', answer, { concurrency: 500, leaseMs: 5000 });

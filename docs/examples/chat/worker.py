@@ -1,17 +1,20 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Writes the answers of the chat in docs/streaming.md."""
 import asyncio
+import functools
 import logging
 import re
 import uuid
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Awaitable, Callable
 
 import headway
+from permission import Asker
 
 
-async def model(question: str) -> AsyncIterator[object]:
+async def model(question: str, may_run: Callable[[str], Awaitable[bool]]) -> AsyncIterator[object]:
     """A stand-in for the model, which counts up to the number in the question. For "9000 lines" or
-    "50 files", it yields the output of a tool instead, as fast as it can.
+    "50 files", it yields the output of a tool instead, as fast as it can. After the word "push", it
+    needs the user's permission.
     """
     found = re.search(r"(\d+) ?(\w*)", question)
     count, unit = (int(found[1]), found[2]) if found else (500, "")
@@ -23,26 +26,30 @@ async def model(question: str) -> AsyncIterator[object]:
         else:
             await asyncio.sleep(0.02)
             yield f"{number} "
+    if "push" in question:
+        yield "Pushed." if await may_run(f"git push origin count-to-{count}") else "Not pushed."
 
 
 async def main() -> None:
     async with headway.AsyncClient() as client:
+        asker = Asker(client)
 
         async def answer(job: headway.Job) -> str:
             # A job can run twice after a crash of headwayd, so each run has a topic of its own.
             run = f"{job.topic}.{job.id}.{uuid.uuid4()}"
+            may_run = functools.partial(asker.ask, job.data["bus"], job.topic, job.id)
             try:
                 # A publisher waits as a whole when it is over a rate limit, so answers do not
                 # share one.
                 async with client.publisher(job.data["bus"]) as publisher:
-                    await publisher.pipe(run, model(job.data["question"]), join=0.05)
+                    await publisher.pipe(run, model(job.data["question"], may_run), join=0.05)
             except Exception:
                 # The visitor can read the reason of a failed job, so only the log gets the error.
                 logging.exception(run)
-                raise RuntimeError("the answer failed") from None
+                raise headway.PermanentFailure("the answer failed") from None
             return run
 
-        await client.work("questions", "writers", answer, concurrency=100, lease=5)
+        await client.work("questions", "writers", answer, concurrency=500, lease=5)
 
 
 asyncio.run(main())

@@ -1,14 +1,10 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 // The page of the chat in docs/streaming.md. It works with either back end.
-import { subscribe } from './headway-browser.js';
+import { call, complain } from './api.js';
+import { read, watchRequests } from './permission.js';
 
 const form = document.querySelector('form');
-
-async function call(name, body) {
-  const response = await fetch(`/api/${name}`, { method: 'POST', body });
-  if (!response.ok) throw new Error(`${name} failed with the status ${response.status}`);
-  return response.json();
-}
+let idle = new AbortController(); // aborted when the page begins to read an answer
 
 /** Calls `draw` with the text so far, and returns how the answer has ended. */
 async function follow({ bus, topic, after }, draw) {
@@ -17,7 +13,7 @@ async function follow({ bus, topic, after }, draw) {
   const loss = new AbortController();
   const onLoss = () => loss.abort();
   const options = { ticket, after, onLoss, signal: loss.signal, pauseWhenHidden: true };
-  for await (const event of subscribe(`/bus/${bus}/events`, options)) {
+  for await (const event of read(bus, options)) {
     if (event.type === 'message') {
       const text = typeof event.data === 'string' ? event.data : ''; // hides the output of tools
       runs.set(event.topic, (runs.get(event.topic) ?? '') + text);
@@ -33,12 +29,8 @@ async function follow({ bus, topic, after }, draw) {
   return 'No longer available';
 }
 
-function complain(error) {
-  document.querySelector('#error').textContent = `Please reload the page: ${error.message}`;
-}
-
 async function show(answer) {
-  const article = document.querySelector('template').content.cloneNode(true);
+  const article = document.querySelector('#answer').content.cloneNode(true);
   const [question, text, state, stop] = article.querySelectorAll('h3, .text, output, button');
   question.textContent = answer.question;
   stop.onclick = () => call('stop', answer.topic).catch(complain);
@@ -56,8 +48,11 @@ async function show(answer) {
 
 /** One at a time, so that a tab takes only one of the browser's connections. */
 async function showAll(answers) {
+  idle.abort();
   for (const answer of answers) await show(answer);
   form.hidden = false;
+  idle = new AbortController();
+  watchRequests(idle.signal).catch(complain);
 }
 
 form.onsubmit = (event) => {

@@ -1,0 +1,45 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""notifier.py BUS: shows a notification for each open request of an agent; see docs/agents.md."""
+import os
+import signal
+import sys
+
+import gi
+
+gi.require_version("Headway", "1")
+from gi.repository import Gio, GLib, Headway  # noqa: E402
+
+NAME, PATH = "org.freedesktop.Notifications", "/org/freedesktop/Notifications"
+desktop = Gio.DBusProxy.new_for_bus_sync(Gio.BusType.SESSION, 0, None, NAME, PATH, NAME, None)
+shown: dict[str, int] = {}  # the id of a notification, by topic
+
+
+def update(_: Headway.Subscription, event: Headway.Event) -> None:
+    if event.json is None and event.topic in shown:
+        desktop.CloseNotification("(u)", shown.pop(event.topic))
+    elif event.json is not None and event.retain and event.topic not in shown:
+        title = f"The agent of answer {event.topic.split('.')[2]} asks for permission"
+        body = GLib.markup_escape_text(event.json["action"])
+        shown[event.topic] = desktop.Notify(
+            "(susssasa{sv}i)", "Chat", 0, "", title, body, [], {}, 0
+        )
+
+
+def end(message: str | None = None) -> None:
+    for number in shown.values():
+        desktop.CloseNotification("(u)", number)
+    sys.exit(message)
+
+
+address, token = os.getenv("HEADWAY_ADDRESS") or None, os.getenv("HEADWAY_TOKEN") or None
+client = Headway.Client(uri=address, token=token)
+requests = Headway.Subscription(
+    client=client, bus=sys.argv[1], patterns=["permission.*"], values=True
+)
+requests.connect("event", update)
+requests.connect("waiting", lambda _, reason: print(reason.message, file=sys.stderr))
+requests.connect("closed", lambda _, error: end(error.message if error else "the bus was closed"))
+requests.start()
+for number in signal.SIGTERM, signal.SIGINT, signal.SIGHUP:
+    GLib.unix_signal_add(GLib.PRIORITY_DEFAULT, number, end)
+GLib.MainLoop().run()

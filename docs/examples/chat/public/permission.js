@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: LGPL-2.1-or-later
+// Shows the open requests of the user's agents, as docs/agents.md describes.
+import { call, complain, tell } from './api.js';
+import { subscribe } from './headway-browser.js';
+
+const list = document.querySelector('#requests');
+const rows = new Map(); // by topic
+
+function decide(name, topic) {
+  call(name, topic).catch((error) => {
+    if (error.status === 409) tell('That request was already decided or withdrawn.');
+    else complain(error);
+  });
+}
+
+function update({ topic, data }) {
+  if (data === null) {
+    rows.get(topic)?.remove();
+    rows.delete(topic);
+  } else if (!rows.has(topic)) {
+    const row = document.querySelector('#request').content.firstElementChild.cloneNode(true);
+    row.querySelector('code').textContent = data.action;
+    for (const button of row.querySelectorAll('button')) {
+      button.onclick = () => decide(button.name, topic);
+    }
+    rows.set(topic, row);
+    list.append(row);
+  }
+}
+
+/**
+ * Reads a bus, shows the requests among its events, and yields all others. The requests share the
+ * stream of an answer, so that a tab takes only one of the browser's connections.
+ */
+export async function* read(bus, options) {
+  // Each stream begins with the requests that are open.
+  rows.clear();
+  list.replaceChildren();
+  for await (const event of subscribe(`/bus/${bus}/events?values=1`, options)) {
+    if (event.topic.startsWith('permission.')) update(event);
+    else yield event;
+  }
+}
+
+/** Shows the requests while the page reads no answer, until `signal` is aborted. */
+export async function watchRequests(signal) {
+  const ticket = async () => (await call('watch')).ticket;
+  const { bus } = await call('watch');
+  if (signal.aborted) return;
+  // This ticket covers only the requests, so any other event is the last one of the bus.
+  await read(bus, { ticket, signal, pauseWhenHidden: true }).next();
+  if (!signal.aborted) throw new Error('the bus was closed');
+}

@@ -1,0 +1,360 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""The requests for permission of docs/agents.md, with each back end of the chat."""
+import asyncio
+import json
+import os
+import signal
+
+import chromium
+import harness
+import servers
+from browser import SITE_NAME
+from chat_case import ChatCase, commands
+from chat_visitors import Site, VisitorCase, for_each
+from shell_case import blocks
+from site_case import changed, example
+from support import long, needs, require
+
+DESKTOP = "Show requests on the desktop"
+NOTIFICATIONS = "org.freedesktop.Notifications"
+ESCAPED = "push &lt;b&gt; &amp; origin count-to-1"
+SHORT_DEADLINE = {"600_000": "1000", "DEADLINE = 600": "DEADLINE = 1"}
+
+
+class AgentCase(VisitorCase):
+    def call(self, user, name, body=""):
+        return asyncio.run(Site(self.port).call(user, name, body))
+
+    def decide(self, user, name, topic):
+        async def send():
+            _, writer, status = await Site(self.port).send(f"POST /api/{name}", user, topic)
+            writer.close()
+            return status
+
+        return asyncio.run(send())
+
+    def list_requests(self, answer):
+        lines = self.shell(f"headway get {answer['bus']} --json || true").splitlines()
+        return [json.loads(line)["topic"] for line in lines]
+
+    def wait_requests(self, answer, count):
+        harness.wait_for(lambda: len(self.list_requests(answer)) == count, f"{count} requests")
+        return self.list_requests(answer)
+
+    def ask(self, user="ann"):
+        """Returns an answer, and the request that it is waiting for."""
+        answer = self.call(user, "ask", "1 push")
+        return answer, self.wait_requests(answer, 1)[0]
+
+    def wait_outcome(self, answer):
+        """Returns the type of the report, and the text of all runs."""
+
+        def read():
+            topics = f"'{answer['topic']}' '{answer['topic']}.*'"
+            lines = self.shell(f"headway log {answer['bus']} {topics} --json || true").splitlines()
+            events = [json.loads(line) for line in lines]
+            ends = [event["type"] for event in events if event["type"] != "message"]
+            text = "".join(event["data"] for event in events if event["type"] == "message")
+            return ends and (ends[0], text)
+
+        return harness.wait_for(read, "the outcome")
+
+    def assert_ends(self, answer, kind, text):
+        self.assertEqual(self.wait_outcome(answer), (kind, text))
+        self.assertEqual(self.list_requests(answer), [])
+
+
+class Requests:
+    def test_only_its_user_decides_a_request_and_only_once(self):
+        self.start_chat()
+        for name, other, text in ("allow", "deny", "Pushed."), ("deny", "allow", "Not pushed."):
+            answer, request = self.ask()
+            for topic in request, "permission.*", "*", "", "constructor":
+                self.assertEqual(self.decide("bob", other, topic), 409)
+            self.assertEqual(self.decide("ann", other, "permission.*"), 409)
+            self.assertEqual(self.decide("ann", name, request), 200)
+            self.assertEqual(self.decide("ann", other, request), 409)
+            self.assert_ends(answer, "job_done", f"1 {text}")
+
+    def test_the_first_decision_wins_while_the_request_is_still_open(self):
+        self.start_chat()
+        answer, request = self.ask()
+        os.killpg(self.worker.process.pid, signal.SIGSTOP)
+        statuses = [self.decide("ann", name, request) for name in ("deny", "allow", "deny")]
+        os.killpg(self.worker.process.pid, signal.SIGCONT)
+        self.assertEqual(statuses, [200, 409, 200])
+        self.assertNotIn("Pushed", self.wait_outcome(answer)[1])
+
+    def test_a_request_outlasts_a_crash_of_headwayd(self):
+        self.start_chat()
+        answer, request = self.ask()
+        self.headwayd.restart(signal.SIGKILL)
+        self.assertEqual(self.list_requests(answer), [request])
+        self.assertEqual(self.decide("ann", "allow", request), 200)
+        self.assert_ends(answer, "job_done", "1 Pushed.")
+
+    def test_a_stop_withdraws_the_request_at_once(self):
+        self.start_chat()
+        answer, request = self.ask()
+        self.assertEqual(self.call("ann", "stop", answer["topic"]), 1)
+        self.assertEqual(self.decide("ann", "allow", request), 409)
+        self.assert_ends(answer, "job_cancelled", "1 ")
+
+    def test_the_request_of_a_killed_worker_is_withdrawn(self):
+        self.start_chat()
+        answer, request = self.ask()
+        self.worker.kill()
+        self.assertEqual(self.wait_outcome(answer)[0], "job_failed")
+        self.assertEqual(self.list_requests(answer), [])
+        self.assertEqual(self.decide("ann", "allow", request), 409)
+
+    def test_the_deadline_is_a_refusal(self):
+        self.start_chat(SHORT_DEADLINE)
+        answer = self.call("ann", "ask", "1 push")
+        self.assert_ends(answer, "job_done", "1 Not pushed.")
+
+    def test_a_decision_counts_if_the_worker_gives_up_before_reading_it(self):
+        deaf = {
+            "subscribe(bus, { topics,": "subscribe(bus, { topics: ['decision.none'],",
+            "subscribe(bus, topic,": "subscribe(bus, 'decision.none',",
+        }
+        self.start_chat(deaf)
+        answer, request = self.ask()
+        self.assertEqual(self.decide("ann", "allow", request), 200)
+        self.assertEqual(self.list_requests(answer), [request])
+        os.killpg(self.worker.process.pid, signal.SIGTERM)
+        self.assert_ends(answer, "job_done", "1 Pushed.")
+
+    def test_a_stopping_worker_refuses_and_no_turn_starts_again(self):
+        self.start_chat()
+        for number in signal.SIGTERM, signal.SIGINT:
+            waiting, _ = self.ask()
+            stopping = self.worker
+            os.killpg(stopping.process.pid, number)
+            self.worker = self.start(*self.command("worker"))
+            self.assert_ends(waiting, "job_done", "1 Not pushed.")
+            self.assertEqual(stopping.wait_exit(), 0, stopping.errors)
+
+    def test_a_turn_that_fails_during_a_stop_does_not_start_again(self):
+        self.start_chat({"'Not pushed.'": "undefined.text", '"Not pushed."': "None.text"})
+        answer, _ = self.ask()
+        os.killpg(self.worker.process.pid, signal.SIGTERM)
+        self.start(*self.command("worker"))
+        self.assert_ends(answer, "job_failed", "1 ")
+
+    def test_a_closed_bus_fails_the_turn(self):
+        self.start_chat()
+        answer, _ = self.ask()
+        self.shell(f"headway close {answer['bus']}")
+        # The relay creates the bus again, unless a publish of the worker has made one in memory.
+        self.shell("headway wait questions || true; headway wait outcomes")
+        self.assertEqual(self.wait_outcome(answer)[0], "job_failed")
+        info = json.loads(self.shell(f"headway info {answer['bus']} --json"))
+        self.assertEqual(info["storage"], "durable")
+
+    def test_an_ordered_group_starts_a_turn_after_the_previous_one(self):
+        self.shell(commands("group create", {"--attempts=1 ": "--attempts=1 --ordered "}))
+        self.start_site(self.headwayd.port)
+        first, _ = self.ask()
+        second = self.call("ann", "ask", "2")
+        self.assert_ends(self.call("bob", "ask", "1"), "job_done", "1 ")
+        self.assertEqual(self.shell(f"headway log {second['bus']} '{second['topic']}.*'"), "")
+        self.assertEqual(self.call("ann", "stop", first["topic"]), 1)
+        self.assert_ends(second, "job_done", "1 2 ")
+
+    def test_output_that_is_larger_than_an_event_fails_the_turn(self):
+        self.start_chat({"(100_000)": "(2_000_000)", "* 100_000": "* 2_000_000"})
+        self.assert_ends(self.call("ann", "ask", "1 files"), "job_failed", "")
+
+    def command(self, name):
+        """The back end gets the usual limit of open files, not that of this test."""
+        return "prlimit", "--nofile=1024", *super().command(name)
+
+    async def ask_as_crowd(self, users):
+        site = Site(self.port)
+
+        async def ask(user):
+            answers[user] = [await site.call(user, "ask", "1 push") for _ in range(3)]
+
+        answers = {}
+        await for_each(users, 10, ask)
+        return answers
+
+    def test_a_hundred_users_with_three_requests_each_hold_nobody_up(self):
+        self.start_chat()
+        answers = asyncio.run(self.ask_as_crowd([f"user{number}" for number in range(100)]))
+        for first, *_ in answers.values():
+            self.headwayd.wait_subscribers(first["bus"], 3)
+        answer, request = self.ask()
+        self.assertEqual(self.decide("ann", "allow", request), 200)
+        self.assert_ends(answer, "job_done", "1 Pushed.")
+        os.killpg(self.worker.process.pid, signal.SIGTERM)
+        self.assertEqual(self.worker.wait_exit(), 0, self.worker.errors)
+        (group,) = json.loads(self.shell("headway group list questions --json"))
+        self.assertEqual((group["done"], group["waiting"]), (301, 0))
+
+    @needs(f"{servers.PROGRAMS}/initdb")
+    @long
+    def test_a_request_outlasts_one_of_two_machines(self):
+        self.start_cluster()
+        answer, request = self.ask()
+        self.machines[0].end(signal.SIGKILL)
+        self.assertEqual(self.decide("ann", "allow", request), 200)
+        self.assert_ends(answer, "job_done", "1 Pushed.")
+
+
+class NodeTest(Requests, AgentCase):
+    language = "node"
+
+
+class PythonTest(Requests, AgentCase):
+    language = "python3"
+
+
+@long(also_small=True)
+class PageTest(ChatCase):
+    language = "python3"
+
+    def ask(self, question):
+        self.page.wait_text("form button", "Ask")
+        self.page.run(f"document.forms[0].question.value = {question!r}")
+        self.page.click("form button")
+
+    def assert_requests(self, pages, text):
+        for self.page in pages:
+            self.page.command("Page.bringToFront")
+            self.page.wait_text("#requests code", f"^{text}$")
+            self.assertEqual(self.page.text("#error"), "")
+
+    def test_a_request_shows_in_every_tab_and_after_a_reload_and_a_crash(self):
+        self.start_chat({"git push": "<i>push</i>"})
+        action = "<i>push</i> origin count-to-2"
+        pages = []
+        # With two streams in each tab, these would use up the connections of the browser.
+        for count in range(4):
+            self.open(self.url)
+            pages.append(self.page)
+            if count == 0:
+                self.page.wait_text("form button", "Ask")
+            if count == 1:
+                self.ask("Count to 2, then push")
+                self.assert_requests(pages, action)
+        self.page.load(self.url)
+        self.headwayd.restart(signal.SIGKILL)
+        self.assert_requests(reversed(pages), action)
+        self.page.click("#requests [name=allow]")
+        self.assert_requests(pages, "")
+        self.page.wait_text(".text", "^1 2 Pushed.$")
+
+        self.ask("Count to 1, then push")
+        self.page.wait_text("#requests code", "count-to-1$")
+        self.page.click("#requests [name=deny]")
+        self.page.wait_text("output", "^Done Done$")
+        self.page.load(self.url)
+        self.page.wait_text(".text", "^1 2 Pushed. 1 Not pushed.$")
+        self.assert_requests([self.page], "")
+
+    def test_a_request_shows_although_the_bus_has_dropped_its_event(self):
+        self.start_chat()
+        self.open(self.url)
+        self.ask("1 push")
+        self.page.wait_text("#requests code", "push")
+        (bus,) = (
+            name for name in self.shell("headway buses").split() if name.startswith("answers.")
+        )
+        self.shell(f"headway set {bus} --keep-bytes=1048576 --ring-size=16")
+        self.shell(f"headway pub {bus} filler --lines", ("x" * 30_000 + "\n") * 100)
+        harness.wait_for(lambda: not self.shell(f"headway log {bus} 'permission.*'"), "retention")
+        self.page.load(self.url)
+        self.page.wait_text("output", "^No longer available$")
+        self.page.click("#requests [name=allow]")
+        self.shell("headway wait questions")
+        self.assertIn("Pushed.", self.shell(f"headway log {bus} --last=5"))
+
+
+@needs("dunst", "Xvfb")
+class NotifierTest(AgentCase):
+    language = "python3"
+    settings = {"http-host-names": f"{SITE_NAME},localhost"}
+
+    def setUp(self):
+        super().setUp()
+        screen = self.start("Xvfb", "-displayfd", "1", "-nolisten", "tcp")
+        self.addCleanup(screen.process.wait)
+        self.addCleanup(screen.process.terminate)
+        screen.wait(lambda: screen.lines, "the screen")
+        self.environment["DISPLAY"] = f":{screen.lines[0].strip()}"
+        self.environment.pop("WAYLAND_DISPLAY", None)
+        self.start("dunst")
+        self.shell(f"gdbus wait --session --timeout {harness.PATIENCE} {NOTIFICATIONS}")
+        self.start_chat({"git push": "push <b> &"})
+        self.answer, self.request = self.ask()
+        self.environment["BUS"] = self.answer["bus"]
+
+    def example(self, part, changes=None):
+        return example("sh", part, {"8080": self.port, **(changes or {})}, "agents.md")
+
+    def start_notifier(self, is_remote):
+        local, remote = (block for block in blocks("docs/agents.md", DESKTOP) if ".py" in block)
+        command = changed(remote, {"8080": self.port}) if is_remote else local
+        return self.start("sh", "-c", f"exec env {command}")
+
+    def wait_shown(self, count):
+        def is_shown():
+            return self.shell("dunstctl count displayed") == str(count)
+
+        harness.wait_for(is_shown, f"{count} notifications")
+
+    def check_follows(self, notifier):
+        self.wait_shown(1)
+        self.ask("bob")
+        second = self.call("ann", "ask", "1 push")
+        self.wait_shown(2)
+        self.headwayd.restart(signal.SIGKILL)
+        self.assertEqual(self.decide("ann", "allow", self.request), 200)
+        self.wait_shown(1)
+        self.call("ann", "stop", second["topic"])
+        self.wait_shown(0)
+        (history,) = json.loads(self.shell("dunstctl history"))["data"]
+        self.assertEqual(
+            {(each["summary"]["data"], each["body"]["data"]) for each in history},
+            {
+                (f"The agent of answer {answer['id']} asks for permission", ESCAPED)
+                for answer in (self.answer, second)
+            },
+        )
+        self.ask()
+        self.wait_shown(1)
+        notifier.process.terminate()
+        self.assertEqual(notifier.wait_exit(), 0, notifier.errors)
+        self.wait_shown(0)
+
+    def test_over_dbus(self):
+        self.check_follows(self.start_notifier(is_remote=False))
+
+    def test_a_closed_bus_ends_it(self):
+        notifier = self.start_notifier(is_remote=False)
+        self.wait_shown(1)
+        self.shell('headway close "$BUS"')
+        self.assertEqual((notifier.wait_exit(), notifier.errors), (1, ["the bus was closed\n"]))
+        self.wait_shown(0)
+
+    def test_with_a_token(self):
+        self.shell(self.example("token create"))
+        self.check_follows(self.start_notifier(is_remote=True))
+
+    def test_with_a_ticket_until_it_expires(self):
+        self.shell(self.example("headway ticket", {"7d": "3s"}))
+        notifier = self.start_notifier(is_remote=True)
+        self.assertEqual(notifier.wait_exit(), 1)
+        self.assertIn("expired", str(notifier.errors))
+        self.wait_shown(0)
+        self.shell(self.example("headway ticket"))
+        self.start_notifier(is_remote=True)
+        self.wait_shown(1)
+
+
+if __name__ == "__main__":
+    require(chromium.find() or "chromium", "nginx", "npm packages", "module:httpx")
+    harness.main()
