@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """The requests for permission of docs/agents.md, with each back end of the chat."""
 import asyncio
+import contextlib
 import json
 import os
 import signal
@@ -19,6 +20,7 @@ from support import long, needs, require
 DESKTOP = "Show requests on the desktop"
 NOTIFICATIONS = "org.freedesktop.Notifications"
 ESCAPED = "push &lt;b&gt; &amp; origin count-to-1"
+LONG_LEASE = {"leaseMs: 5000": "leaseMs: 300_000", "lease=5": "lease=300"}
 SHORT_DEADLINE = {"600_000": "1000", "DEADLINE = 600": "DEADLINE = 1"}
 
 
@@ -60,6 +62,12 @@ class AgentCase(VisitorCase):
 
         return harness.wait_for(read, "the outcome")
 
+    @contextlib.contextmanager
+    def worker_paused(self):
+        self.worker.pause()
+        yield
+        self.worker.resume()
+
     def assert_ends(self, answer, kind, text):
         self.assertEqual(self.wait_outcome(answer), (kind, text))
         self.assertEqual(self.list_requests(answer), [])
@@ -78,13 +86,27 @@ class Requests:
             self.assert_ends(answer, "job_done", f"1 {text}")
 
     def test_the_first_decision_wins_while_the_request_is_still_open(self):
+        self.start_chat(LONG_LEASE)
+        answer, request = self.ask()
+        with self.worker_paused():
+            statuses = [self.decide("ann", name, request) for name in ("deny", "allow", "deny")]
+        self.assertEqual(statuses, [200, 409, 200])
+        self.assert_ends(answer, "job_done", "1 Not pushed.")
+
+    def test_a_user_with_all_streams_open_can_decide(self):
         self.start_chat()
         answer, request = self.ask()
-        os.killpg(self.worker.process.pid, signal.SIGSTOP)
-        statuses = [self.decide("ann", name, request) for name in ("deny", "allow", "deny")]
-        os.killpg(self.worker.process.pid, signal.SIGCONT)
-        self.assertEqual(statuses, [200, 409, 200])
-        self.assertNotIn("Pushed", self.wait_outcome(answer)[1])
+
+        async def decide_beside_streams():
+            site = Site(self.port)
+            ticket = await site.call("ann", "ticket", answer["topic"])
+            with contextlib.ExitStack() as streams:
+                for _ in range(33):
+                    streams.callback((await site.open(None, answer, ticket))[1].close)
+                return await asyncio.to_thread(self.decide, "ann", "allow", request)
+
+        self.assertEqual(asyncio.run(decide_beside_streams()), 200)
+        self.assert_ends(answer, "job_done", "1 Pushed.")
 
     def test_a_request_outlasts_a_crash_of_headwayd(self):
         self.start_chat()
@@ -94,11 +116,13 @@ class Requests:
         self.assertEqual(self.decide("ann", "allow", request), 200)
         self.assert_ends(answer, "job_done", "1 Pushed.")
 
-    def test_a_stop_withdraws_the_request_at_once(self):
-        self.start_chat()
+    def test_the_request_of_a_stopped_answer_cannot_be_allowed_and_is_withdrawn(self):
+        self.start_chat(LONG_LEASE)
         answer, request = self.ask()
-        self.assertEqual(self.call("ann", "stop", answer["topic"]), 1)
-        self.assertEqual(self.decide("ann", "allow", request), 409)
+        with self.worker_paused():
+            self.assertEqual(self.call("ann", "stop", answer["topic"]), 1)
+            self.assertEqual(self.list_requests(answer), [request])
+            self.assertEqual(self.decide("ann", "allow", request), 409)
         self.assert_ends(answer, "job_cancelled", "1 ")
 
     def test_the_request_of_a_killed_worker_is_withdrawn(self):
@@ -116,7 +140,7 @@ class Requests:
 
     def test_a_decision_counts_if_the_worker_gives_up_before_reading_it(self):
         deaf = {
-            "subscribe(bus, { topics,": "subscribe(bus, { topics: ['decision.none'],",
+            "topics: [topic], after": "topics: ['decision.none'], after",
             "subscribe(bus, topic,": "subscribe(bus, 'decision.none',",
         }
         self.start_chat(deaf)
@@ -143,15 +167,16 @@ class Requests:
         self.start(*self.command("worker"))
         self.assert_ends(answer, "job_failed", "1 ")
 
-    def test_a_closed_bus_fails_the_turn(self):
-        self.start_chat()
+    def check_close(self, storage):
         answer, _ = self.ask()
         self.shell(f"headway close {answer['bus']}")
-        # The relay creates the bus again, unless a publish of the worker has made one in memory.
-        self.shell("headway wait questions || true; headway wait outcomes")
         self.assertEqual(self.wait_outcome(answer)[0], "job_failed")
         info = json.loads(self.shell(f"headway info {answer['bus']} --json"))
-        self.assertEqual(info["storage"], "durable")
+        self.assertEqual((info["storage"], info["maxSubscribers"]), (storage, 64))
+
+    def test_a_closed_bus_fails_the_turn_and_returns_with_its_options(self):
+        self.start_chat()
+        self.check_close("durable")
 
     def test_an_ordered_group_starts_a_turn_after_the_previous_one(self):
         self.shell(commands("group create", {"--attempts=1 ": "--attempts=1 --ordered "}))
@@ -195,13 +220,30 @@ class Requests:
         self.assertEqual((group["done"], group["waiting"]), (301, 0))
 
     @needs(f"{servers.PROGRAMS}/initdb")
-    @long
-    def test_a_request_outlasts_one_of_two_machines(self):
+    def test_requests_work_on_a_cluster_and_outlast_one_of_its_machines(self):
         self.start_cluster()
+        for _ in range(10):
+            answer, request = self.ask()
+            self.wait_on_all_machines(answer, request)
+            statuses = [self.decide("ann", name, request) for name in ("allow", "deny")]
+            self.assertEqual(statuses, [200, 409])
+            self.assert_ends(answer, "job_done", "1 Pushed.")
         answer, request = self.ask()
         self.machines[0].end(signal.SIGKILL)
         self.assertEqual(self.decide("ann", "allow", request), 200)
         self.assert_ends(answer, "job_done", "1 Pushed.")
+
+    def wait_on_all_machines(self, answer, request):
+        def is_known(machine):
+            return request in str(machine.http("GET", f"/bus/{answer['bus']}/values").json())
+
+        harness.wait_for(lambda: all(map(is_known, self.machines)), "the request on all machines")
+
+    @needs(f"{servers.PROGRAMS}/initdb")
+    @long
+    def test_a_closed_cluster_bus_returns_with_its_options(self):
+        self.start_cluster()
+        self.check_close("cluster")
 
 
 class NodeTest(Requests, AgentCase):
@@ -255,6 +297,19 @@ class PageTest(ChatCase):
         self.page.wait_text(".text", "^1 2 Pushed. 1 Not pushed.$")
         self.assert_requests([self.page], "")
 
+    def test_a_request_stays_in_a_tab_that_begins_another_answer(self):
+        self.start_chat()
+        self.open(self.url)
+        idle = self.page
+        idle.wait_text("form button", "Ask")
+        self.open(self.url)
+        self.ask("1 push")
+        self.assert_requests([idle], "git push origin count-to-1")
+        self.ask("2 push")
+        self.assert_requests([idle], "git push origin count-to-1 git push origin count-to-2")
+        self.page.click("#requests [name=deny]")
+        self.assert_requests([idle], "git push origin count-to-2")
+
     def test_a_request_shows_although_the_bus_has_dropped_its_event(self):
         self.start_chat()
         self.open(self.url)
@@ -286,7 +341,7 @@ class NotifierTest(AgentCase):
         screen.wait(lambda: screen.lines, "the screen")
         self.environment["DISPLAY"] = f":{screen.lines[0].strip()}"
         self.environment.pop("WAYLAND_DISPLAY", None)
-        self.start("dunst")
+        self.dunst = self.start("dunst")
         self.shell(f"gdbus wait --session --timeout {harness.PATIENCE} {NOTIFICATIONS}")
         self.start_chat({"git push": "push <b> &"})
         self.answer, self.request = self.ask()
@@ -339,6 +394,14 @@ class NotifierTest(AgentCase):
         self.shell('headway close "$BUS"')
         self.assertEqual((notifier.wait_exit(), notifier.errors), (1, ["the bus was closed\n"]))
         self.wait_shown(0)
+
+    def test_it_ends_although_the_notification_daemon_has_gone(self):
+        notifier = self.start_notifier(is_remote=False)
+        self.wait_shown(1)
+        self.dunst.kill()
+        self.dunst.wait_exit()
+        notifier.process.terminate()
+        self.assertEqual(notifier.wait_exit(), 0, notifier.errors)
 
     def test_with_a_token(self):
         self.shell(self.example("token create"))

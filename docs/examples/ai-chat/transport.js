@@ -15,7 +15,9 @@ function follow({ bus, topic, after }, abortSignal) {
   const ticket = () => call('ticket', topic);
   const loss = new AbortController();
   const signal = AbortSignal.any([abortSignal, loss.signal]);
-  const options = { ticket, after, signal, pauseWhenHidden: true, onLoss: () => loss.abort() };
+  const topics = [topic, `${topic}.*`];
+  const onLoss = () => loss.abort();
+  const options = { ticket, topics, after, signal, onLoss, pauseWhenHidden: true };
   async function execute({ writer }) {
     let run;
     for await (const event of subscribe(`/bus/${bus}/events`, options)) {

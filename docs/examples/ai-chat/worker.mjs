@@ -2,7 +2,7 @@
 // Writes the answers of the chat in docs/ai-sdk.md.
 import { randomUUID } from 'node:crypto';
 import { convertToModelMessages, streamText } from 'ai';
-import { Client } from 'headway-client';
+import { Client, PermanentFailure } from 'headway-client';
 import { model } from './model.mjs';
 
 // The visitor can read both the chunks of an answer and the reason of a failed job.
@@ -28,7 +28,7 @@ async function answer({ id, topic: user, data: { bus, question }, signal }) {
   } catch (error) {
     signal.throwIfAborted();
     console.error(run, error);
-    throw new Error(FAILED);
+    throw new PermanentFailure(FAILED);
   }
 }
 

@@ -4,7 +4,7 @@ import { createHash, randomUUID } from 'node:crypto';
 import { createServer } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { Client } from 'headway-client';
-import { decide, withdraw } from './permission.mjs';
+import { decide, listRequests, withdraw } from './permission.mjs';
 
 const ORIGIN = 'http://localhost:8080';
 const DAY = 86_400; // seconds
@@ -26,8 +26,11 @@ async function ensureBus(user, caller = client) {
   const bus = `answers.${user}`;
   // Tickets can take half of maxSubscribers, so a user can have 32 streams open.
   const options = { storage: 'persistent', expireSeconds: 30 * DAY, maxSubscribers: 64 };
-  await caller.createBus(bus, options).catch((error) => {
+  await caller.createBus(bus, options).catch(async (error) => {
     if (error.code !== 'bus_exists') throw error; // it exists with other options
+    // After a close, the next token of a running answer creates the bus again, without options.
+    const { expireSeconds } = await caller.request('GET', `/bus/${bus}`);
+    if (!expireSeconds) await caller.request('PATCH', `/bus/${bus}`, { body: options });
   });
   return bus;
 }
@@ -64,6 +67,9 @@ async function handle(route, user, body) {
   if (!answers.has(user)) answers.set(user, []);
   if (route === 'POST /api/list') return [200, answers.get(user)];
   if (route === 'POST /api/ask') return ask(user, body);
+  if (route === 'POST /api/requests') {
+    return [200, await listRequests(client, await ensureBus(user), user)];
+  }
   if (route === 'POST /api/watch') {
     return [200, { bus: await ensureBus(user), ticket: await createTicket(user) }];
   }
@@ -77,10 +83,7 @@ async function handle(route, user, body) {
     return [200, await createTicket(user, body, `${body}.*`)];
   }
   if (answer && route === 'POST /api/stop') {
-    const count = await client.cancelJobs('questions', { ids: [answer.id] });
-    // The worker takes up to a second to notice, and the user must not allow anything meanwhile.
-    await withdraw(client, await ensureBus(user), user, answer.id);
-    return [200, count];
+    return [200, await client.cancelJobs('questions', { ids: [answer.id] })];
   }
   return [404];
 }

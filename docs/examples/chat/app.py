@@ -10,7 +10,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
 
 import headway
-from permission import decide, withdraw
+from permission import decide, list_requests, withdraw
 
 ORIGIN = "http://localhost:8080"
 DAY = 86_400  # seconds
@@ -31,12 +31,20 @@ def user_id(login: str) -> str:
 def ensure_bus(user: str, caller: headway.Client = client) -> str:
     """Creates the bus that has the answers of a user, unless it exists, and returns its name."""
     bus = f"answers.{user}"
-    # Tickets can take half of max_subscribers, so a user can have 32 streams open.
+    # Tickets can take half of maxSubscribers, so a user can have 32 streams open.
+    options: dict[str, Any] = {
+        "storage": "persistent",
+        "expireSeconds": 30 * DAY,
+        "maxSubscribers": 64,
+    }
     try:
-        caller.create_bus(bus, storage="persistent", expire_seconds=30 * DAY, max_subscribers=64)
+        caller.create_bus(bus, **options)
     except headway.Error as error:
         if error.code != "bus_exists":  # it exists with other options
             raise
+        # After a close, the next token of a running answer creates the bus again, without options.
+        if not caller.request("GET", f"/bus/{bus}").get("expireSeconds"):
+            caller.request("PATCH", f"/bus/{bus}", options)
     return bus
 
 
@@ -75,6 +83,8 @@ def handle(path: str, user: str, body: str) -> tuple[int, object]:
         return 200, own
     if path == "/api/ask":
         return ask(user, body)
+    if path == "/api/requests":
+        return 200, list_requests(client, ensure_bus(user), user)
     if path == "/api/watch":
         return 200, {"bus": ensure_bus(user), "ticket": create_ticket(user)}
     if path in ("/api/allow", "/api/deny"):
@@ -84,10 +94,7 @@ def handle(path: str, user: str, body: str) -> tuple[int, object]:
     if answer and path == "/api/ticket":
         return 200, create_ticket(user, body, f"{body}.*")
     if answer and path == "/api/stop":
-        count = client.cancel_jobs("questions", [answer["id"]])
-        # The worker takes up to a second to notice, and the user must not allow anything meanwhile.
-        withdraw(client, ensure_bus(user), user, answer["id"])
-        return 200, count
+        return 200, client.cancel_jobs("questions", [answer["id"]])
     return 404, None
 
 

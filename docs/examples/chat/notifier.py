@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """notifier.py BUS: shows a notification for each open request of an agent; see docs/agents.md."""
+import contextlib
 import os
 import signal
 import sys
@@ -14,9 +15,15 @@ desktop = Gio.DBusProxy.new_for_bus_sync(Gio.BusType.SESSION, 0, None, NAME, PAT
 shown: dict[str, int] = {}  # the id of a notification, by topic
 
 
+def close(topic: str) -> None:
+    # A notification daemon can refuse this if the user has dismissed the notification.
+    with contextlib.suppress(GLib.Error):
+        desktop.CloseNotification("(u)", shown.pop(topic))
+
+
 def update(_: Headway.Subscription, event: Headway.Event) -> None:
     if event.json is None and event.topic in shown:
-        desktop.CloseNotification("(u)", shown.pop(event.topic))
+        close(event.topic)
     elif event.json is not None and event.retain and event.topic not in shown:
         title = f"The agent of answer {event.topic.split('.')[2]} asks for permission"
         body = GLib.markup_escape_text(event.json["action"])
@@ -26,8 +33,8 @@ def update(_: Headway.Subscription, event: Headway.Event) -> None:
 
 
 def end(message: str | None = None) -> None:
-    for number in shown.values():
-        desktop.CloseNotification("(u)", number)
+    for topic in list(shown):
+        close(topic)
     sys.exit(message)
 
 

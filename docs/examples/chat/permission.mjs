@@ -8,21 +8,23 @@ const DEADLINE_MS = 600_000;
 
 const toDecisionTopic = (topic) => topic.replace('permission', 'decision');
 
-/** Returns undefined if `signal` is aborted or the bus is closed first. */
-async function readDecision(client, bus, topic, after, signal) {
-  const topics = [toDecisionTopic(topic)];
-  for await (const event of client.subscribe(bus, { topics, after, signal })) {
-    // The last event of a bus reaches every subscriber.
-    if (event.type !== 'session_closed') return event.data === true;
+/** Returns undefined if `signal` is aborted first. */
+async function awaitDecision(client, bus, topic, after, signal) {
+  for await (const event of client.subscribe(bus, { topics: [topic], after, signal })) {
+    // The last event of a closed bus reaches every subscriber.
+    if (event.topic === topic) return event.data === true;
   }
+  if (!signal.aborted) throw new Error('the bus was closed');
 }
 
 /** Publishes a decision, and returns the one that counts, which may be an earlier one. */
 async function propose(client, bus, topic, after, isAllowed) {
-  const topics = [toDecisionTopic(topic)];
-  await client.publish(bus, topics[0], isAllowed);
-  const [first] = await client.history(bus, { topics, after, limit: 1 });
-  return first?.data === true;
+  await client.publish(bus, topic, isAllowed);
+  // On a cluster, this can reach a machine that does not have the event yet.
+  const query = { topic, after, limit: 1, wait: 10 };
+  const { events } = await client.request('GET', `/bus/${bus}/log`, { query });
+  if (events.length === 0) throw new Error('the decision is unknown');
+  return events[0].data === true;
 }
 
 /** For the worker. Create only one in a process, because it listens for the stop signals. */
@@ -45,29 +47,34 @@ export class Asker {
     const timer = setTimeout(() => deadline.abort(), DEADLINE_MS);
     const patience = AbortSignal.any([signal, deadline.signal, this.#stop.signal]);
     let isAllowed;
-    let isClosed = false;
     try {
-      await client.publish(bus, topic, { action, after }, { retain: true, ttlMs: DEADLINE_MS });
-      isAllowed = await readDecision(client, bus, topic, after, patience);
-      isClosed = isAllowed === undefined && !patience.aborted;
-      if (isClosed) throw new Error('the bus was closed');
-      signal.throwIfAborted();
-      isAllowed ??= await propose(client, bus, topic, after, false);
+      await client.publish(bus, topic, { action, after }, { retain: true });
+      isAllowed = await awaitDecision(client, bus, toDecisionTopic(topic), after, patience);
+      isAllowed ??= await propose(client, bus, toDecisionTopic(topic), after, false);
     } finally {
       clearTimeout(timer);
-      // A publish would create a closed bus again, in memory.
-      if (!isClosed) await client.publish(bus, topic, null, { retain: true });
+      await client.publish(bus, topic, null, { retain: true });
     }
     signal.throwIfAborted();
     return isAllowed;
   }
 }
 
+/** For the application. Returns the open requests of a user, by topic. */
+export function listRequests(client, bus, user) {
+  return client.values(bus, { topics: [`permission.${user}.*`] });
+}
+
 /** For the application. Returns false if the request is not open, or the opposite was decided. */
 export async function decide(client, bus, user, topic, isAllowed) {
-  const requests = await client.values(bus, { topics: [`permission.${user}.*`] });
+  const requests = await listRequests(client, bus, user);
   if (!Object.hasOwn(requests, topic)) return false;
-  return isAllowed === (await propose(client, bus, topic, requests[topic].after, isAllowed));
+  // A worker takes up to a second to learn that its job was cancelled, and can still ask meanwhile.
+  const selection = { ids: [Number(topic.split('.')[2])], states: ['waiting', 'running'] };
+  const [job] = await client.listJobs('questions', selection);
+  if (job === undefined || job.cancelling) return false;
+  const { after } = requests[topic];
+  return isAllowed === (await propose(client, bus, toDecisionTopic(topic), after, isAllowed));
 }
 
 /** For the application. Removes the open requests of a job, which a dead worker cannot do. */

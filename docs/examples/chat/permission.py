@@ -8,6 +8,7 @@ import asyncio
 import contextlib
 import signal
 import uuid
+from typing import Any
 
 import headway
 
@@ -18,8 +19,15 @@ def to_decision_topic(topic: str) -> str:
     return topic.replace("permission", "decision", 1)
 
 
-def is_allowed(decisions: list[headway.Event]) -> bool:
-    return bool(decisions) and decisions[0].data is True
+def select_first(topic: str, after: str) -> dict[str, object]:
+    """It waits, because on a cluster it can reach a machine that does not have the event yet."""
+    return {"topic": topic, "after": after, "limit": 1, "wait": 10}
+
+
+def is_allowed(page: dict[str, Any]) -> bool:
+    if not page["events"]:
+        raise RuntimeError("the decision is unknown")
+    return page["events"][0]["data"] is True
 
 
 class Asker:
@@ -37,32 +45,26 @@ class Asker:
             return False
         topic = f"permission.{user}.{job}.{uuid.uuid4()}"
         after = await self.client.position(bus)
-        is_closed = False
         try:
-            request = {"action": action, "after": after}
-            await self.client.publish(bus, topic, request, retain=True, ttl=DEADLINE)
+            await self.client.publish(bus, topic, {"action": action, "after": after}, retain=True)
             return await self._await_decision(bus, to_decision_topic(topic), after)
-        except EOFError:
-            is_closed = True
-            raise
         finally:
-            # A publish would create a closed bus again, in memory.
-            if not is_closed:
-                await self.client.publish(bus, topic, None, retain=True)
+            await self.client.publish(bus, topic, None, retain=True)
 
     async def _await_decision(self, bus: str, topic: str, after: str) -> bool:
         async def read() -> bool:
             events = self.client.subscribe(bus, topic, after=after)
             async with contextlib.aclosing(events):
                 async for event in events:
-                    # The last event of a bus reaches every subscriber.
-                    if event.type != "session_closed":
+                    # The last event of a closed bus reaches every subscriber.
+                    if event.topic == topic:
                         return event.data is True
-            raise EOFError("the bus was closed")
+            raise RuntimeError("the bus was closed")
 
-        reading, stopping = asyncio.create_task(read()), asyncio.create_task(self.stop.wait())
+        tasks = reading, stopping = asyncio.create_task(read()), asyncio.create_task(
+            self.stop.wait()
+        )
         try:
-            tasks = reading, stopping
             await asyncio.wait(tasks, timeout=DEADLINE, return_when=asyncio.FIRST_COMPLETED)
             if reading.done():
                 return reading.result()
@@ -71,17 +73,27 @@ class Asker:
             stopping.cancel()
         # The user may still have decided before this refusal.
         await self.client.publish(bus, topic, False)
-        return is_allowed(await self.client.history(bus, topic, after=after, limit=1))
+        params = select_first(topic, after)
+        return is_allowed(await self.client.request("GET", f"/bus/{bus}/log", params=params))
+
+
+def list_requests(client: headway.Client, bus: str, user: str) -> dict[str, Any]:
+    """For the application. Returns the open requests of a user, by topic."""
+    return client.values(bus, f"permission.{user}.*")
 
 
 def decide(client: headway.Client, bus: str, user: str, topic: str, allows: bool) -> bool:
-    """For the application. Returns False if the request is not open, or the opposite was decided."""
-    request = client.values(bus, f"permission.{user}.*").get(topic)
+    """For the application. Returns False unless the request is open and this decision counts."""
+    request = list_requests(client, bus, user).get(topic)
     if request is None:
         return False
+    # A worker takes up to a second to learn that its job was cancelled, and can still ask meanwhile.
+    jobs = client.list_jobs("questions", [int(topic.split(".")[2])], states=["waiting", "running"])
+    if not jobs or jobs[0].get("cancelling"):
+        return False
     client.publish(bus, to_decision_topic(topic), allows)
-    decisions = client.history(bus, to_decision_topic(topic), after=request["after"], limit=1)
-    return allows == is_allowed(decisions)
+    params = select_first(to_decision_topic(topic), request["after"])
+    return allows == is_allowed(client.request("GET", f"/bus/{bus}/log", params=params))
 
 
 def withdraw(client: headway.Client, bus: str, user: str, job: int) -> None:

@@ -28,15 +28,19 @@ function update({ topic, data }) {
   }
 }
 
+function reset(requests) {
+  for (const topic of rows.keys()) if (!requests[topic]) update({ topic, data: null });
+  for (const [topic, data] of Object.entries(requests)) update({ topic, data });
+}
+
 /**
- * Reads a bus, shows the requests among its events, and yields all others. The requests share the
- * stream of an answer, so that a tab takes only one of the browser's connections.
+ * Reads a bus from a position, shows the requests among its events, and yields all others. They share
+ * the stream of an answer, so that a tab takes only one of the browser's connections.
  */
 export async function* read(bus, options) {
-  // Each stream begins with the requests that are open.
-  rows.clear();
-  list.replaceChildren();
-  for await (const event of subscribe(`/bus/${bus}/events?values=1`, options)) {
+  // The stream has only what has changed since its position.
+  reset(await call('requests'));
+  for await (const event of subscribe(`/bus/${bus}/events`, options)) {
     if (event.topic.startsWith('permission.')) update(event);
     else yield event;
   }
@@ -47,7 +51,10 @@ export async function watchRequests(signal) {
   const ticket = async () => (await call('watch')).ticket;
   const { bus } = await call('watch');
   if (signal.aborted) return;
-  // This ticket covers only the requests, so any other event is the last one of the bus.
-  await read(bus, { ticket, signal, pauseWhenHidden: true }).next();
+  reset({});
+  const options = { ticket, signal, pauseWhenHidden: true };
+  for await (const event of subscribe(`/bus/${bus}/events?values=1`, options)) {
+    if (event.topic.startsWith('permission.')) update(event);
+  }
   if (!signal.aborted) throw new Error('the bus was closed');
 }
