@@ -108,6 +108,25 @@ class Requests:
         self.assertEqual(asyncio.run(decide_beside_streams()), 200)
         self.assert_ends(answer, "job_done", "1 Pushed.")
 
+    def test_simultaneous_requests_take_turns_and_end_with_their_job(self):
+        at_once = {
+            "(await mayRun(`git push origin count-to-${count}`))": "(await [...'abcd'].map(mayRun)[1])",
+            'await may_run(f"git push origin count-to-{count}")': "await "
+            "[asyncio.ensure_future(may_run(action)) for action in 'abcd'][1]",
+        }
+        self.start_chat(at_once)
+        answer, first = self.ask()
+        self.assertEqual(self.decide("ann", "deny", first), 200)
+        (second,) = harness.wait_for(lambda: set(self.list_requests(answer)) - {first}, "the next")
+        self.assertEqual(self.decide("ann", "allow", second), 200)
+        self.assertEqual(self.wait_outcome(answer), ("job_done", "1 Pushed."))
+        self.headwayd.wait_subscribers(answer["bus"], 0)
+        self.wait_requests(answer, 0)
+        log = self.shell(f"headway log {answer['bus']} 'permission.*' --data").splitlines()
+        actions = [request and request["action"] for request in map(json.loads, log)]
+        self.assertEqual(actions[:4], ["a", None, "b", None])
+        self.assertNotIn("d", actions)
+
     def test_a_request_outlasts_a_crash_of_headwayd(self):
         self.start_chat()
         answer, request = self.ask()
@@ -141,7 +160,7 @@ class Requests:
     def test_a_decision_counts_if_the_worker_gives_up_before_reading_it(self):
         deaf = {
             "topics: [topic], after": "topics: ['decision.none'], after",
-            "subscribe(bus, topic,": "subscribe(bus, 'decision.none',",
+            "subscribe(self.bus, topic,": "subscribe(self.bus, 'decision.none',",
         }
         self.start_chat(deaf)
         answer, request = self.ask()
@@ -345,7 +364,9 @@ class NotifierTest(AgentCase):
         self.shell(f"gdbus wait --session --timeout {harness.PATIENCE} {NOTIFICATIONS}")
         self.start_chat({"git push": "push <b> &"})
         self.answer, self.request = self.ask()
-        self.environment["BUS"] = self.answer["bus"]
+        self.environment["BUS"] = self.shell(
+            self.example("sha256sum", {"alice@example.com": "ann"}) + 'echo "$BUS"'
+        )
 
     def example(self, part, changes=None):
         return example("sh", part, {"8080": self.port, **(changes or {})}, "agents.md")
@@ -395,13 +416,14 @@ class NotifierTest(AgentCase):
         self.assertEqual((notifier.wait_exit(), notifier.errors), (1, ["the bus was closed\n"]))
         self.wait_shown(0)
 
-    def test_it_ends_although_the_notification_daemon_has_gone(self):
+    def test_it_fails_at_a_request_that_it_cannot_show(self):
         notifier = self.start_notifier(is_remote=False)
         self.wait_shown(1)
         self.dunst.kill()
         self.dunst.wait_exit()
-        notifier.process.terminate()
-        self.assertEqual(notifier.wait_exit(), 0, notifier.errors)
+        self.call("ann", "ask", "1 push")
+        self.assertEqual(notifier.wait_exit(), 1)
+        self.assertIn("cannot show a notification", notifier.errors[-1])
 
     def test_with_a_token(self):
         self.shell(self.example("token create"))

@@ -42,7 +42,8 @@ SMALLER_QUEUES = {
 WORKER_CHANGES = {
     "setTimeout(20,": f"setTimeout({PAUSE_MS},",
     "concurrency: 500": f"concurrency: {CONCURRENCY}",
-    "model(question, signal, mayRun)": "model(question, signal, mayRun, id)",
+    "signal, mayRun)": "signal, mayRun, id)",
+    "signal, asker.ask)": "signal, asker.ask, id)",
     "number <= count": "isHeld(id) || number <= count",
     "async function answer": "import { existsSync } from 'node:fs';\n"
     "const isHeld = (id) => existsSync('hold') && (console.log(id), true);\n"

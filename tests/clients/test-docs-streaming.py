@@ -10,7 +10,7 @@ import time
 import chromium
 import harness
 import servers
-from chat_case import CHAT, ChatCase
+from chat_case import CHAT, ChatCase, commands
 from site_case import ROOT
 from support import long, needs, require
 
@@ -145,13 +145,16 @@ class Scenarios:
         self.ask(5)
         self.assert_shows("Done", 5)
 
+    @long(also_small=True)
     def test_a_bus_with_other_options_still_serves_its_user(self):
         self.start_chat()
         self.ask(3)
         self.assert_shows("Done", 3)
-        self.shell(f"headway set {self.bus()} --expire-seconds=90d")
+        self.shell(commands("headway set"))
         self.ask(5)
         self.assert_shows("Done", 5)
+        info = json.loads(self.shell(f"headway info {self.bus()} --json"))
+        self.assertEqual(info["expireSeconds"], 90 * 86_400)
 
     def test_an_expired_ticket_is_replaced(self):
         self.start_chat({"600": "4"})

@@ -11,8 +11,15 @@ gi.require_version("Headway", "1")
 from gi.repository import Gio, GLib, Headway  # noqa: E402
 
 NAME, PATH = "org.freedesktop.Notifications", "/org/freedesktop/Notifications"
+SIGNATURE = "(susssasa{sv}i)"
 desktop = Gio.DBusProxy.new_for_bus_sync(Gio.BusType.SESSION, 0, None, NAME, PATH, NAME, None)
 shown: dict[str, int] = {}  # the id of a notification, by topic
+
+
+def end(message: str | None = None) -> None:
+    for topic in list(shown):
+        close(topic)
+    sys.exit(message)
 
 
 def close(topic: str) -> None:
@@ -27,24 +34,21 @@ def update(_: Headway.Subscription, event: Headway.Event) -> None:
     elif event.json is not None and event.retain and event.topic not in shown:
         title = f"The agent of answer {event.topic.split('.')[2]} asks for permission"
         body = GLib.markup_escape_text(event.json["action"])
-        shown[event.topic] = desktop.Notify(
-            "(susssasa{sv}i)", "Chat", 0, "", title, body, [], {}, 0
-        )
+        try:
+            shown[event.topic] = desktop.Notify(SIGNATURE, "Chat", 0, "", title, body, [], {}, 0)
+        except GLib.Error as error:
+            end(f"cannot show a notification: {error.message}")
 
 
-def end(message: str | None = None) -> None:
-    for topic in list(shown):
-        close(topic)
-    sys.exit(message)
-
-
+if len(sys.argv) != 2:
+    sys.exit(__doc__)
 address, token = os.getenv("HEADWAY_ADDRESS") or None, os.getenv("HEADWAY_TOKEN") or None
 client = Headway.Client(uri=address, token=token)
 requests = Headway.Subscription(
     client=client, bus=sys.argv[1], patterns=["permission.*"], values=True
 )
 requests.connect("event", update)
-requests.connect("waiting", lambda _, reason: print(reason.message, file=sys.stderr))
+requests.connect("waiting", lambda *_: print("waiting for headwayd", file=sys.stderr))
 requests.connect("closed", lambda _, error: end(error.message if error else "the bus was closed"))
 requests.start()
 for number in signal.SIGTERM, signal.SIGINT, signal.SIGHUP:

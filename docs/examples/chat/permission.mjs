@@ -5,6 +5,7 @@
 import { randomUUID } from 'node:crypto';
 
 const DEADLINE_MS = 600_000;
+const stop = new AbortController();
 
 const toDecisionTopic = (topic) => topic.replace('permission', 'decision');
 
@@ -27,25 +28,46 @@ async function propose(client, bus, topic, after, isAllowed) {
   return events[0].data === true;
 }
 
-/** For the worker. Create only one in a process, because it listens for the stop signals. */
+/** For the worker. After a stop signal, all requests of this process are refused. */
+export function refuseOnStop() {
+  for (const name of ['SIGTERM', 'SIGINT']) process.once(name, () => stop.abort());
+}
+
+/** For the worker. Makes the requests of one job. */
 export class Asker {
   #client;
-  #stop = new AbortController();
+  #job;
+  #end = new AbortController();
+  #latest = Promise.resolve();
 
-  constructor(client) {
+  /** `job` has the members `bus`, `user`, `id` and `signal`. */
+  constructor(client, job) {
     this.#client = client;
-    for (const name of ['SIGTERM', 'SIGINT']) process.once(name, () => this.#stop.abort());
+    this.#job = job;
   }
 
   /** Returns whether the user allows `action`. Throws if the job is cancelled meanwhile. */
-  async ask({ bus, user, id, signal }, action) {
-    if (this.#stop.signal.aborted) return false;
-    const client = this.#client;
+  ask = (action) => {
+    // Each open request takes a connection, so a job has only one at a time.
+    const isAllowed = this.#latest.then(() => this.#askNow(action));
+    this.#latest = isAllowed.catch(() => {});
+    return isAllowed;
+  };
+
+  /** Refuses the requests that the agent has left behind. */
+  close() {
+    this.#end.abort();
+  }
+
+  async #askNow(action) {
+    const [client, { bus, user, id, signal }] = [this.#client, this.#job];
+    signal.throwIfAborted();
+    const deadline = new AbortController();
+    const patience = AbortSignal.any([signal, deadline.signal, this.#end.signal, stop.signal]);
+    if (patience.aborted) return false;
     const topic = `permission.${user}.${id}.${randomUUID()}`;
     const after = await client.position(bus);
-    const deadline = new AbortController();
     const timer = setTimeout(() => deadline.abort(), DEADLINE_MS);
-    const patience = AbortSignal.any([signal, deadline.signal, this.#stop.signal]);
     let isAllowed;
     try {
       await client.publish(bus, topic, { action, after }, { retain: true });
@@ -56,7 +78,7 @@ export class Asker {
       await client.publish(bus, topic, null, { retain: true });
     }
     signal.throwIfAborted();
-    return isAllowed;
+    return isAllowed && !this.#end.signal.aborted;
   }
 }
 

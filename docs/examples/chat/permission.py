@@ -13,6 +13,7 @@ from typing import Any
 import headway
 
 DEADLINE = 600  # seconds
+stop = asyncio.Event()
 
 
 def to_decision_topic(topic: str) -> str:
@@ -30,51 +31,64 @@ def is_allowed(page: dict[str, Any]) -> bool:
     return page["events"][0]["data"] is True
 
 
+def refuse_on_stop() -> None:
+    """For the worker. After a stop signal, all requests of this process are refused."""
+    for number in signal.SIGTERM, signal.SIGINT:
+        asyncio.get_running_loop().add_signal_handler(number, stop.set)
+
+
 class Asker:
-    """For the worker. Create only one in a process, because it listens for the stop signals."""
+    """For the worker. Makes the requests of one job."""
 
-    def __init__(self, client: headway.AsyncClient) -> None:
-        self.client = client
-        self.stop = asyncio.Event()
-        for number in signal.SIGTERM, signal.SIGINT:
-            asyncio.get_running_loop().add_signal_handler(number, self.stop.set)
+    def __init__(self, client: headway.AsyncClient, bus: str, user: str, job: int) -> None:
+        self.client, self.bus, self.prefix = client, bus, f"permission.{user}.{job}"
+        self.end = asyncio.Event()
+        self.lock = asyncio.Lock()
 
-    async def ask(self, bus: str, user: str, job: int, action: str) -> bool:
+    async def ask(self, action: str) -> bool:
         """Returns whether the user allows `action`."""
-        if self.stop.is_set():
-            return False
-        topic = f"permission.{user}.{job}.{uuid.uuid4()}"
-        after = await self.client.position(bus)
-        try:
-            await self.client.publish(bus, topic, {"action": action, "after": after}, retain=True)
-            return await self._await_decision(bus, to_decision_topic(topic), after)
-        finally:
-            await self.client.publish(bus, topic, None, retain=True)
+        # Each open request takes a connection, so a job has only one at a time.
+        async with self.lock:
+            if stop.is_set() or self.end.is_set():
+                return False
+            topic = f"{self.prefix}.{uuid.uuid4()}"
+            after = await self.client.position(self.bus)
+            try:
+                request = {"action": action, "after": after}
+                await self.client.publish(self.bus, topic, request, retain=True)
+                allows = await self._await_decision(to_decision_topic(topic), after)
+            finally:
+                await self.client.publish(self.bus, topic, None, retain=True)
+            return allows and not self.end.is_set()
 
-    async def _await_decision(self, bus: str, topic: str, after: str) -> bool:
-        async def read() -> bool:
-            events = self.client.subscribe(bus, topic, after=after)
-            async with contextlib.aclosing(events):
-                async for event in events:
-                    # The last event of a closed bus reaches every subscriber.
-                    if event.topic == topic:
-                        return event.data is True
-            raise RuntimeError("the bus was closed")
+    def close(self) -> None:
+        """Refuses the requests that the agent has left behind."""
+        self.end.set()
 
-        tasks = reading, stopping = asyncio.create_task(read()), asyncio.create_task(
-            self.stop.wait()
-        )
+    async def _read_decision(self, topic: str, after: str) -> bool:
+        async with contextlib.aclosing(
+            self.client.subscribe(self.bus, topic, after=after)
+        ) as events:
+            async for event in events:
+                # The last event of a closed bus reaches every subscriber.
+                if event.topic == topic:
+                    return event.data is True
+        raise RuntimeError("the bus was closed")
+
+    async def _await_decision(self, topic: str, after: str) -> bool:
+        reading = asyncio.create_task(self._read_decision(topic, after))
+        tasks = reading, asyncio.create_task(stop.wait()), asyncio.create_task(self.end.wait())
         try:
             await asyncio.wait(tasks, timeout=DEADLINE, return_when=asyncio.FIRST_COMPLETED)
             if reading.done():
                 return reading.result()
         finally:
-            reading.cancel()
-            stopping.cancel()
+            for task in tasks:
+                task.cancel()
         # The user may still have decided before this refusal.
-        await self.client.publish(bus, topic, False)
+        await self.client.publish(self.bus, topic, False)
         params = select_first(topic, after)
-        return is_allowed(await self.client.request("GET", f"/bus/{bus}/log", params=params))
+        return is_allowed(await self.client.request("GET", f"/bus/{self.bus}/log", params=params))
 
 
 def list_requests(client: headway.Client, bus: str, user: str) -> dict[str, Any]:

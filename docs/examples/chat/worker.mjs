@@ -3,7 +3,7 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
 import { Client, PermanentFailure } from 'headway-client';
-import { Asker } from './permission.mjs';
+import { Asker, refuseOnStop } from './permission.mjs';
 
 /**
  * A stand-in for the model, which counts up to the number in the question. For "9000 lines" or
@@ -22,20 +22,23 @@ async function* model(question, signal, mayRun) {
 }
 
 const client = new Client();
-const asker = new Asker(client);
+refuseOnStop();
 
 async function answer({ id, topic: user, data: { bus, question }, signal }) {
   // A job can run twice after a crash of headwayd, so each run has a topic of its own.
   const run = `${user}.${id}.${randomUUID()}`;
-  const mayRun = (action) => asker.ask({ bus, user, id, signal }, action);
+  const asker = new Asker(client, { bus, user, id, signal });
   try {
+    const tokens = model(question, signal, asker.ask);
     // A publisher waits as a whole when it is over a rate limit, so answers do not share one.
-    await client.publisher(bus).pipe(run, model(question, signal, mayRun), { joinMs: 50, signal });
+    await client.publisher(bus).pipe(run, tokens, { joinMs: 50, signal });
   } catch (error) {
     signal.throwIfAborted();
     // The visitor can read the reason of a failed job, so only the log gets the error.
     console.error(run, error);
     throw new PermanentFailure('the answer failed');
+  } finally {
+    asker.close();
   }
   return run;
 }

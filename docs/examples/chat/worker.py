@@ -1,14 +1,13 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Writes the answers of the chat in docs/streaming.md."""
 import asyncio
-import functools
 import logging
 import re
 import uuid
 from collections.abc import AsyncIterator, Awaitable, Callable
 
 import headway
-from permission import Asker
+from permission import Asker, refuse_on_stop
 
 
 async def model(question: str, may_run: Callable[[str], Awaitable[bool]]) -> AsyncIterator[object]:
@@ -32,21 +31,23 @@ async def model(question: str, may_run: Callable[[str], Awaitable[bool]]) -> Asy
 
 async def main() -> None:
     async with headway.AsyncClient() as client:
-        asker = Asker(client)
+        refuse_on_stop()
 
         async def answer(job: headway.Job) -> str:
             # A job can run twice after a crash of headwayd, so each run has a topic of its own.
             run = f"{job.topic}.{job.id}.{uuid.uuid4()}"
-            may_run = functools.partial(asker.ask, job.data["bus"], job.topic, job.id)
+            asker = Asker(client, job.data["bus"], job.topic, job.id)
             try:
                 # A publisher waits as a whole when it is over a rate limit, so answers do not
                 # share one.
                 async with client.publisher(job.data["bus"]) as publisher:
-                    await publisher.pipe(run, model(job.data["question"], may_run), join=0.05)
+                    await publisher.pipe(run, model(job.data["question"], asker.ask), join=0.05)
             except Exception:
                 # The visitor can read the reason of a failed job, so only the log gets the error.
                 logging.exception(run)
                 raise headway.PermanentFailure("the answer failed") from None
+            finally:
+                asker.close()
             return run
 
         await client.work("questions", "writers", answer, concurrency=500, lease=5)

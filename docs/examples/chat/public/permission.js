@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 // Shows the open requests of the user's agents, as docs/agents.md describes.
-import { call, complain, tell } from './api.js';
+import { call, tell } from './api.js';
 import { subscribe } from './headway-browser.js';
 
 const list = document.querySelector('#requests');
 const rows = new Map(); // by topic
 
 function decide(name, topic) {
+  tell('');
   call(name, topic).catch((error) => {
     if (error.status === 409) tell('That request was already decided or withdrawn.');
-    else complain(error);
+    else tell(`Your decision may not have arrived: ${error.message}`);
   });
 }
 
