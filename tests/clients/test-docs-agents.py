@@ -186,8 +186,13 @@ class Requests:
         self.start(*self.command("worker"))
         self.assert_ends(answer, "job_failed", "1 ")
 
-    def check_close(self, storage):
+    def check_close(self, storage, machines):
+        def is_read(machine):
+            return machine.http("GET", f"/bus/{answer['bus']}").json().get("subscribers")
+
         answer, _ = self.ask()
+        # A subscriber that comes after the close waits for the next bus of that name.
+        harness.wait_for(lambda: any(map(is_read, machines)), "the stream of the worker")
         self.shell(f"headway close {answer['bus']}")
         self.assertEqual(self.wait_outcome(answer)[0], "job_failed")
         info = json.loads(self.shell(f"headway info {answer['bus']} --json"))
@@ -195,7 +200,7 @@ class Requests:
 
     def test_a_closed_bus_fails_the_turn_and_returns_with_its_options(self):
         self.start_chat()
-        self.check_close("durable")
+        self.check_close("durable", [self.headwayd])
 
     def test_an_ordered_group_starts_a_turn_after_the_previous_one(self):
         self.shell(commands("group create", {"--attempts=1 ": "--attempts=1 --ordered "}))
@@ -262,7 +267,7 @@ class Requests:
     @long
     def test_a_closed_cluster_bus_returns_with_its_options(self):
         self.start_cluster()
-        self.check_close("cluster")
+        self.check_close("cluster", self.machines)
 
 
 class NodeTest(Requests, AgentCase):
@@ -315,6 +320,22 @@ class PageTest(ChatCase):
         self.page.load(self.url)
         self.page.wait_text(".text", "^1 2 Pushed. 1 Not pushed.$")
         self.assert_requests([self.page], "")
+
+    def test_a_tab_is_told_that_another_has_decided_first(self):
+        self.start_chat(LONG_LEASE)
+        self.open(self.url)
+        self.ask("1 push")
+        self.page.wait_text("#requests code", "push")
+        self.worker.pause()
+        self.page.run(
+            "fetch('/api/requests', {method: 'POST'}).then(response => response.json())"
+            ".then(open => fetch('/api/deny', {method: 'POST', body: Object.keys(open)[0]}))"
+            ".then(response => response.status)"
+        )
+        self.page.click("#requests [name=allow]")
+        self.page.wait_text("#notice", "already decided")
+        self.worker.resume()
+        self.page.wait_text(".text", "^1 Not pushed.$")
 
     def test_a_request_stays_in_a_tab_that_begins_another_answer(self):
         self.start_chat()

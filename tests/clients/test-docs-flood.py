@@ -223,7 +223,7 @@ class OnOneMachine(Flood):
     @long
     def test_one_bus_for_all_loses_their_answers(self):
         one_bus = {"answers.${user}": "answers.all", "answers.{user}": "answers.all"}
-        one_bus |= {", maxSubscribers: 64": "", ', "maxSubscribers": 64': ""}
+        one_bus |= {", maxSubscribers: 64": "", '"maxSubscribers": 64,': ""}
         faults = self.flood(["small events", "large events"], one_bus)
         self.assertGreaterEqual(faults.get(("after a reload", "lost"), 0), USERS, faults)
 

@@ -109,6 +109,27 @@ class ChatTest(AiChatCase):
         self.ask(2)
         self.assert_shows(".*Q2 1 2 Ask")
 
+    def test_an_answer_that_fails_while_its_worker_stops_does_not_start_again(self):
+        self.write("hold", "")
+        self.ask(98)
+        self.assert_shows("Q98 1 2 3 Stop")
+        os.killpg(self.worker.process.pid, signal.SIGTERM)
+        self.wait_log("waiting for 1 running job")
+        self.release()
+        log = f"headway log {self.bus()} --json"
+        harness.wait_for(lambda: "job_failed" in self.shell(log), "the report")
+
+    def test_the_request_of_an_agent_is_no_part_of_an_answer(self):
+        self.ask(2)
+        self.assert_shows("Q2 1 2 Ask")
+        self.shell("headway group pause questions writers")
+        self.ask(3)
+        bus = self.bus()
+        harness.wait_for(lambda: "Q3" in self.shell("headway log questions"), "the job")
+        self.shell(f"headway pub {bus} permission.{bus.removeprefix('answers.')}.2.x null")
+        self.shell("headway group resume questions writers")
+        self.assert_shows("Q2 1 2 Q3 1 2 3 Ask")
+
     def test_two_runs_of_a_job_are_not_mixed(self):
         self.shell("headway group set questions writers --attempts=2")
         self.ask_and_hold()

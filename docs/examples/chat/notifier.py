@@ -28,6 +28,12 @@ def close(topic: str) -> None:
         desktop.CloseNotification("(u)", shown.pop(topic))
 
 
+def forget(*_: object) -> None:
+    # The next notification daemon gives the same ids to other programs.
+    if desktop.get_name_owner() is None:
+        shown.clear()
+
+
 def update(_: Headway.Subscription, event: Headway.Event) -> None:
     if event.json is None and event.topic in shown:
         close(event.topic)
@@ -48,9 +54,10 @@ requests = Headway.Subscription(
     client=client, bus=sys.argv[1], patterns=["permission.*"], values=True
 )
 requests.connect("event", update)
-requests.connect("waiting", lambda *_: print("waiting for headwayd", file=sys.stderr))
+requests.connect("waiting", lambda _, error: print("waiting:", error.message, file=sys.stderr))
 requests.connect("closed", lambda _, error: end(error.message if error else "the bus was closed"))
 requests.start()
+desktop.connect("notify::g-name-owner", forget)
 for number in signal.SIGTERM, signal.SIGINT, signal.SIGHUP:
     GLib.unix_signal_add(GLib.PRIORITY_DEFAULT, number, end)
 GLib.MainLoop().run()

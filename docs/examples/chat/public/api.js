@@ -8,10 +8,6 @@ export async function call(name, body) {
   return response.json();
 }
 
-export function tell(text) {
-  document.querySelector('#error').textContent = text;
-}
-
 export function complain(error) {
-  tell(`Please reload the page: ${error.message}`);
+  document.querySelector('#error').textContent = `Please reload the page: ${error.message}`;
 }

@@ -1,16 +1,19 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 // Shows the open requests of the user's agents, as docs/agents.md describes.
-import { call, tell } from './api.js';
+import { call } from './api.js';
 import { subscribe } from './headway-browser.js';
 
 const list = document.querySelector('#requests');
+const notice = document.querySelector('#notice');
 const rows = new Map(); // by topic
 
 function decide(name, topic) {
-  tell('');
+  notice.textContent = '';
   call(name, topic).catch((error) => {
-    if (error.status === 409) tell('That request was already decided or withdrawn.');
-    else tell(`Your decision may not have arrived: ${error.message}`);
+    notice.textContent =
+      error.status === 409
+        ? 'That request was already decided or withdrawn.'
+        : `Your decision may not have arrived: ${error.message}`;
   });
 }
 
