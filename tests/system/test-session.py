@@ -276,6 +276,13 @@ class SessionTest(container.Case):
     def test_9_the_steps_of_the_manual_give_http_clients_a_daemon(self):
         with open(os.path.join(SOURCE, "docs", "clients.md"), encoding="utf-8") as file:
             steps = "".join(re.findall(r"(?m)^    (systemctl --user .*\n)", file.read()))
+        # A client that is just connecting starts headwayd, and systemd then cancels a stop.
+        self.user(
+            "systemctl --user disable --now headway-bridge\n"
+            "for unit in 'desktop on-wake' 'desktop on-lock' 'long g'; do\n"
+            "    headway work $unit --uninstall || true\n"
+            "done"
+        )
         self.user(f"headway buses; systemctl --user stop headwayd; if {REQUEST}; then false; fi")
         self.user(
             f"headway buses\n{steps}{REQUEST}; systemctl --user stop headwayd; {REQUEST}; headway buses"
