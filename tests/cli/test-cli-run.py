@@ -725,10 +725,14 @@ class Crashes(RunCase):
                 }[victims[-1]]()
                 if out := process.communicate(timeout=3 * PATIENCE)[0]:
                     printed[int(out)] = str(number)
-        self.wait(
-            lambda: self.headway("run", "--resume") == b""
-            and not self.jobs("run", "--state=waiting,running,retrying")
-        )
+
+        def count_unfinished():
+            self.assertEqual(self.headway("run", "--resume"), b"")
+            return len(self.jobs("run", "--state=waiting,running,retrying"))
+
+        # On a busy machine, most jobs are still waiting, so the deadline applies to each step.
+        while left := count_unfinished():
+            self.wait(lambda: count_unfinished() <= max(left - 20, 0))
         starts = self.starts()
         self.assertEqual(len(starts), len(set(starts)), f"seed {seed}")
         self.assertGreater(len(printed), count // 2)

@@ -514,6 +514,8 @@ class Cases(unittest.TestCase):
         cls.daemon.start()
 
     def run_case(self, file, name):
+        # Each queue reserves room, and the store has enough for only 24.
+        self.addCleanup(self.daemon.ask, "DELETE", f"/bus/{name}")
         node_package.run(
             "node",
             "--input-type=module",
