@@ -106,11 +106,11 @@ class Scenarios:
             self.ask(count)
             self.assert_shows("Done", count)
         self.worker.kill()
-        self.open(self.url)
+        self.page.load(self.url)
         self.page.wait_text("output", "^Done Done$")
         self.assertEqual(self.page.text(".text"), f"{counted(20)} {counted(5)}")
-        # Each of the two tabs keeps one stream, for the requests of agents.
-        self.wait_readers(self.bus(), 2)
+        # The page keeps only the stream for the requests of agents.
+        self.wait_readers(self.bus(), 1)
 
     def test_the_stop_button_stops_the_model(self):
         self.start_chat()
