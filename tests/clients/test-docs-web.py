@@ -331,8 +331,8 @@ class ProxyTest(WebCase):
         self.assert_outlives_an_absence()
         self.open_first_page({'{address}': address}, FIRST)
         self.page.wait_text('body', 'after')
-        self.open(f'{address}/bus/news/events?follow=0&format=wrong')
-        self.assertEqual(self.page.run('Promise.all(["/", "/bus/news", "/bus/news/log"].map(async path => (await fetch(path)).status))'), [403] * 3)
+        for path in '/', '/bus/news', '/bus/news/log':
+            self.assertEqual(self.shell(f"curl -s --noproxy '*' --cacert events.crt -o refusal -w '%{{http_code}}' {address}{path}"), '403', path)
 
     def serve_site_with_nginx(self, lines=''):
         server = example('nginx', 'listen', changes={**self.changes, '443': f'127.0.0.1:{self.port}', '/etc/ssl': self.folder, '/var/log/nginx': self.folder},
