@@ -22,6 +22,23 @@ NOTIFICATIONS = "org.freedesktop.Notifications"
 ESCAPED = "push &lt;b&gt; &amp; origin count-to-1"
 LONG_LEASE = {"leaseMs: 5000": "leaseMs: 300_000", "lease=5": "lease=300"}
 SHORT_DEADLINE = {"600_000": "1000", "DEADLINE = 600": "DEADLINE = 1"}
+# dunst exits if the name is taken, so it cannot wait for it.
+QUEUED_DAEMON = f"""
+from gi.repository import Gio, GLib
+
+def answer(bus, message, is_incoming):
+    if not is_incoming or message.get_interface() != "{NOTIFICATIONS}":
+        return message
+    print(message.get_member(), flush=True)
+    reply = message.new_method_reply()
+    reply.set_body(GLib.Variant("(u)", [1]))
+    bus.send_message(reply, 0)
+
+bus = Gio.bus_get_sync(Gio.BusType.SESSION)
+bus.add_filter(answer)
+Gio.bus_own_name_on_connection(bus, "{NOTIFICATIONS}", 0, None, lambda *_: print("queued", flush=True))
+GLib.MainLoop().run()
+"""
 
 
 class AgentCase(VisitorCase):
@@ -291,7 +308,7 @@ class PageTest(ChatCase):
         for self.page in pages:
             self.page.command("Page.bringToFront")
             self.page.wait_text("#requests code", f"^{text}$")
-            self.assertEqual(self.page.text("#error"), "")
+            self.assertEqual((self.page.text("#error"), self.page.text("#notice")), ("", ""))
 
     def test_a_request_shows_in_every_tab_and_after_a_reload_and_a_crash(self):
         self.start_chat({"git push": "<i>push</i>"})
@@ -332,10 +349,14 @@ class PageTest(ChatCase):
             ".then(open => fetch('/api/deny', {method: 'POST', body: Object.keys(open)[0]}))"
             ".then(response => response.status)"
         )
+        self.page.run("document.querySelector('#error').textContent = 'Please reload'")
         self.page.click("#requests [name=allow]")
-        self.page.wait_text("#notice", "already decided")
+        self.page.wait_text("#notice", "git push origin count-to-1.* already decided")
+        self.assertEqual(self.page.text("#error"), "Please reload")
         self.worker.resume()
         self.page.wait_text(".text", "^1 Not pushed.$")
+        self.ask("Count to 1")
+        self.assertEqual(self.page.text("#notice"), "")
 
     def test_a_request_stays_in_a_tab_that_begins_another_answer(self):
         self.start_chat()
@@ -445,6 +466,19 @@ class NotifierTest(AgentCase):
         self.call("ann", "ask", "1 push")
         self.assertEqual(notifier.wait_exit(), 1)
         self.assertIn("cannot show a notification", notifier.errors[-1])
+
+    def test_it_closes_no_id_of_an_earlier_notification_daemon(self):
+        self.start_notifier(is_remote=False)
+        self.wait_shown(1)
+        successor = self.start("/usr/bin/python3", "-c", QUEUED_DAEMON)
+        successor.wait(lambda: successor.lines, "its place in the queue")
+        self.dunst.kill()
+        self.dunst.wait_exit()
+        self.assertEqual(self.decide("ann", "allow", self.request), 200)
+        self.wait_requests(self.answer, 0)
+        self.call("ann", "ask", "1 push")
+        successor.wait(lambda: "Notify" in successor.lines, "the next notification")
+        self.assertEqual(successor.lines, ["queued", "Notify"])
 
     def test_with_a_token(self):
         self.shell(self.example("token create"))

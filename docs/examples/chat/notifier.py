@@ -13,6 +13,7 @@ from gi.repository import Gio, GLib, Headway  # noqa: E402
 NAME, PATH = "org.freedesktop.Notifications", "/org/freedesktop/Notifications"
 SIGNATURE = "(susssasa{sv}i)"
 desktop = Gio.DBusProxy.new_for_bus_sync(Gio.BusType.SESSION, 0, None, NAME, PATH, NAME, None)
+owner = desktop.get_name_owner()
 shown: dict[str, int] = {}  # the id of a notification, by topic
 
 
@@ -29,9 +30,12 @@ def close(topic: str) -> None:
 
 
 def forget(*_: object) -> None:
-    # The next notification daemon gives the same ids to other programs.
-    if desktop.get_name_owner() is None:
+    global owner
+    # The next notification daemon gives the same ids to other programs. Without an earlier owner,
+    # the ids are those of the daemon that Notify has just started.
+    if owner is not None:
         shown.clear()
+    owner = desktop.get_name_owner()
 
 
 def update(_: Headway.Subscription, event: Headway.Event) -> None:

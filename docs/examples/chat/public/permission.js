@@ -7,12 +7,14 @@ const list = document.querySelector('#requests');
 const notice = document.querySelector('#notice');
 const rows = new Map(); // by topic
 
-function decide(name, topic) {
+document.addEventListener('submit', () => (notice.textContent = ''));
+
+function decide(name, topic, action) {
   notice.textContent = '';
   call(name, topic).catch((error) => {
     notice.textContent =
       error.status === 409
-        ? 'That request was already decided or withdrawn.'
+        ? `The request "${action}" was already decided or withdrawn.`
         : `Your decision may not have arrived: ${error.message}`;
   });
 }
@@ -25,7 +27,7 @@ function update({ topic, data }) {
     const row = document.querySelector('#request').content.firstElementChild.cloneNode(true);
     row.querySelector('code').textContent = data.action;
     for (const button of row.querySelectorAll('button')) {
-      button.onclick = () => decide(button.name, topic);
+      button.onclick = () => decide(button.name, topic, data.action);
     }
     rows.set(topic, row);
     list.append(row);
