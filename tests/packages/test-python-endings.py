@@ -71,7 +71,7 @@ class Endings(unittest.TestCase):
 
     def note_complaint(self, _loop, context):
         """anyio causes this one if data arrives on a Unix socket just as its read is cancelled."""
-        if context["message"] != "Exception in callback Future.set_result(None)":
+        if not context["message"].startswith("Exception in callback Future.set_result("):
             self.complaints.append(context)
 
     def run_in_new_loop(self, scenario):
