@@ -325,6 +325,29 @@ class Workers(Case):
         )
         self.assertEqual(self.output(program), ["1"] * 20)
 
+    def test_closing_the_client_ends_a_waiting_worker_without_an_error(self):
+        """On one processor, the worker's thread often learns of the close from its failed call."""
+        program = self.work(
+            """
+            import os, threading
+            def work():
+                try: print(one.next())
+                except GLib.Error as error: print(error.message)
+            for _ in range(60):
+                own = Headway.Client(uri=client.uri)
+                one = Headway.Worker(client=own, bus='b', group='g')
+                (thread := threading.Thread(target=work)).start()
+                while one.props.state != Headway.State.LIVE: time.sleep(0.002)
+                for task in os.listdir('/proc/self/task'):
+                    try:
+                        os.sched_setaffinity(int(task), {min(os.sched_getaffinity(0))})
+                        os.sched_setscheduler(int(task), os.SCHED_BATCH, os.sched_param(0))
+                    except ProcessLookupError: pass
+                own.close()
+                thread.join()"""
+        )
+        self.assertEqual(set(self.output(program)), {"None"})
+
     def leave_in_an_outage(self, retry_ms, last_statement, n_workers=1):
         """Returns a program that leaves the block of a client with an unconfirmed acknowledgment in each worker."""
         program = self.work(
