@@ -12,7 +12,8 @@ from gi.repository import Gio, GLib, Headway  # noqa: E402
 
 NAME, PATH = "org.freedesktop.Notifications", "/org/freedesktop/Notifications"
 SIGNATURE = "(susssasa{sv}i)"
-desktop = Gio.DBusProxy.new_for_bus_sync(Gio.BusType.SESSION, 0, None, NAME, PATH, NAME, None)
+FLAGS = Gio.DBusProxyFlags.DO_NOT_LOAD_PROPERTIES  # or it would notice a new daemon late
+desktop = Gio.DBusProxy.new_for_bus_sync(Gio.BusType.SESSION, FLAGS, None, NAME, PATH, NAME, None)
 owner = desktop.get_name_owner()
 shown: dict[str, int] = {}  # the id of a notification, by topic
 
