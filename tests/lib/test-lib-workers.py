@@ -346,7 +346,29 @@ class Workers(Case):
                 own.close()
                 thread.join()"""
         )
-        self.assertEqual(set(self.output(program)), {"None"})
+        self.assertEqual(set(self.output(program, calls=300)), {"None"})
+
+    def test_a_flush_reports_the_outcome_that_a_close_has_overtaken(self):
+        """The close has to fall into the moment in which the worker's thread prepares its call."""
+        program = self.work(
+            """
+            jobs(400)
+            flushed = set()
+            for microseconds in range(400):
+                own = Headway.Client(uri=client.uri)
+                one = Headway.Worker(client=own, bus='b', group='g')
+                job = one.next()
+                job.fail('never')
+                end = time.perf_counter() + microseconds % 100 / 1e6
+                while time.perf_counter() < end: pass
+                own.close()
+                try: one.flush()
+                except GLib.Error: continue
+                flushed.add(job.event.id)
+            failed = {job.event.id for after in range(0, 400, 50) for job in client.list_failed('b', 'g', after)}
+            print(sorted(flushed - failed))"""
+        )
+        self.assertEqual(self.output(program, calls=2000), ["[]"])
 
     def leave_in_an_outage(self, retry_ms, last_statement, n_workers=1):
         """Returns a program that leaves the block of a client with an unconfirmed acknowledgment in each worker."""

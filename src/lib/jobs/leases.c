@@ -544,9 +544,10 @@ on_updated (HwCall *call, gpointer user_data)
     free_update (g_queue_pop_head (&self->updates));
   else if (call->error == NULL || !handle_failure (self, call->error))
     {
-      /* The jobs of a closed bus are gone, so their outcomes do not count as dropped. */
-      if (call->error != NULL && !is_bus_gone (call->error) &&
-          update->action != HW_OPERATION_EXTEND)
+      /* The jobs of a closed bus are gone, so their outcomes do not count as dropped. A closed
+       * client gives the same error, but its jobs remain. */
+      if (call->error != NULL && update->action != HW_OPERATION_EXTEND &&
+          (!is_bus_gone (call->error) || !hw_link_check (get_link (self), NULL)))
         {
           self->n_dropped += update->receipts->len;
           if (self->update_error == NULL)
