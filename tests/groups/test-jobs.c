@@ -583,9 +583,10 @@ count_commits (TestMachine *m, HwOperationId operation)
       while (test_read (m));
     }
   g_assert_cmpuint (n_changed, ==, 0);
-  for (; n_changed < G_N_ELEMENTS (calls); n_commits++)
+  while (n_changed < G_N_ELEMENTS (calls))
     {
       g_assert_true (test_commit (m));
+      n_commits++;
       do
         test_run (m);
       while (test_read (m));
