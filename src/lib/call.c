@@ -136,7 +136,9 @@ fail (HwCall *self, GError *error)
                    _ ("%s; the event may or may not have been published"), error->message);
   else if (self->needs_newer && is_unknown (error))
     self->error = hw_failure_new_too_old (error->message);
-  else
+  /* Closing the client fails a pending call as if the message bus were lost. */
+  else if (!hw_failure_is (error, HEADWAY_ERROR_FAILED) ||
+           hw_link_check (hw_pump_get_link (self->pump), &self->error))
     self->error = g_steal_pointer (&cause);
   finish (self);
 }

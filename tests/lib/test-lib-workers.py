@@ -353,7 +353,7 @@ class Workers(Case):
         program = self.work(
             """
             jobs(400)
-            flushed = set()
+            flushed, errors = set(), set()
             for microseconds in range(400):
                 own = Headway.Client(uri=client.uri)
                 one = Headway.Worker(client=own, bus='b', group='g')
@@ -362,13 +362,15 @@ class Workers(Case):
                 end = time.perf_counter() + microseconds % 100 / 1e6
                 while time.perf_counter() < end: pass
                 own.close()
+                time.sleep(0.001)
                 try: one.flush()
-                except GLib.Error: continue
-                flushed.add(job.event.id)
-            failed = {job.event.id for after in range(0, 400, 50) for job in client.list_failed('b', 'g', after)}
-            print(sorted(flushed - failed))"""
+                except GLib.Error as error: errors.add(error.message)
+                else: flushed.add((job.event.id, job.attempt))
+            pages = [client.list_failed('b', 'g', after) for after in range(0, 400, 50)]
+            failed = {(job.event.id, job.attempt) for page in pages for job in page}
+            print(sorted(flushed - failed), errors - {'the client is closed'})"""
         )
-        self.assertEqual(self.output(program, calls=2000), ["[]"])
+        self.assertEqual(self.output(program, calls=2000), ["[] set()"])
 
     def leave_in_an_outage(self, retry_ms, last_statement, n_workers=1):
         """Returns a program that leaves the block of a client with an unconfirmed acknowledgment in each worker."""

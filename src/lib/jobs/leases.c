@@ -413,8 +413,7 @@ handle_failure (HwLeases *self, const GError *error)
   if (!is_awaited && !hw_failure_is (error, HEADWAY_ERROR_UNAVAILABLE) &&
       !hw_failure_of (error)->is_overload)
     {
-      /* Closing the client fails the call, perhaps before step() has seen the close. */
-      end (self, is_bus_gone (error) || !hw_link_check (get_link (self), NULL) ? NULL : error);
+      end (self, is_bus_gone (error) ? NULL : error);
       return FALSE;
     }
   if (!is_awaited && !self->is_unavailable && self->status.waiting == NULL)
