@@ -393,7 +393,7 @@ attempt (gpointer user_data)
   HwCall *self = user_data;
   HwLink *link = hw_pump_get_link (self->pump);
 
-  if (self->error == NULL && self->prelude != NULL)
+  if (self->error == NULL && self->prelude != NULL && hw_link_check (link, NULL))
     {
       self->prelude->is_passive = self->is_passive;
       hw_call_start (self->prelude, self->pump, on_prelude_done, self);

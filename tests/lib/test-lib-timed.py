@@ -111,6 +111,21 @@ class Timed(Case):
             ["True", "True", "message 2 k True 5", "1 0 5", "invalid-option", "invalid-option"],
         )
 
+    def test_closing_the_client_ends_the_scheduled_events_that_wait_for_their_turn(self):
+        program = self.script(
+            """
+            own, results = Headway.Client(uri=client.uri, retry_ms=3600000), []
+            for bus in range(20):
+                event = Headway.Event.new_from_json('{"topic":"t","data":1,"delayMs":60000}')
+                own.schedule_async(f'b{bus}', event, None, lambda _, result: results.append(result))
+            own.close()
+            while len(results) < 20: GLib.MainContext.default().iteration(True)
+            for result in results:
+                try: print(own.schedule_finish(result))
+                except GLib.Error as error: print(error.message)"""
+        )
+        self.assertEqual(self.output(program, advice="is in memory")[-1], "the client is closed")
+
 
 class TimedOverHttp(Timed):
     http = True

@@ -390,7 +390,8 @@ static gboolean
 handle_failure (HwLeases *self, const GError *error)
 {
   const char *bus = self->options.bus;
-  gboolean is_awaited = !self->was_connected && is_bus_gone (error);
+  gboolean is_awaited =
+    !self->was_connected && is_bus_gone (error) && hw_link_check (get_link (self), NULL);
   g_autoptr (GError) invalid = NULL;
 
   /* headwayd also reports a bus with an invalid name as missing. The name is checked here, because
