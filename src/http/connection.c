@@ -664,11 +664,13 @@ hw_http_connection_drop_unread (HwHttpConnection *self)
 
 /* If the socket is ready at the deadline, the delay is that of a busy headwayd and not of the peer.
  * The time is extended only once for each request, so that a flood of empty lines cannot keep it.
+ * A socket that is not watched yet, because its process is being identified, is ready with input.
  */
 static void
 spare_if_ready (HwHttpConnection *self, gint64 now_us)
 {
-  struct pollfd watched = { .fd = self->fd, .events = (short) self->polled.watched };
+  struct pollfd watched = { .fd = self->fd,
+                            .events = self->polled.watched == G_IO_OUT ? POLLOUT : POLLIN };
 
   if (self->was_spared || self->linger_until_us > 0 || self->context->is_stopping ||
       poll (&watched, 1, 0) <= 0)
