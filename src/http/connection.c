@@ -664,7 +664,7 @@ hw_http_connection_drop_unread (HwHttpConnection *self)
 
 /* If the socket is ready at the deadline, the delay is that of a busy headwayd and not of the peer.
  * The time is extended only once for each request, so that a flood of empty lines cannot keep it.
- * A socket that is not watched yet, because its process is being identified, is ready with input.
+ * An unwatched socket, as while its process is being identified, counts as ready if it has input.
  */
 static void
 spare_if_ready (HwHttpConnection *self, gint64 now_us)

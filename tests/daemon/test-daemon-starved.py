@@ -7,6 +7,7 @@ import signal
 import time
 
 from daemon_harness import Case, main
+from support.headwayd import PATIENCE
 
 HEADERS_SECONDS = 10
 POST = b"POST /bus/b/topics/t HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\n\r\n"
@@ -47,8 +48,9 @@ class Starved(Case):
         before = len(os.listdir(descriptors))
         daemon.kill(signal.SIGCONT)
         # Accepting is faster than identifying, so some peers are between the two at the stop.
+        deadline = time.monotonic() + PATIENCE
         while len(os.listdir(descriptors)) < before + 100:
-            self.assertIsNone(daemon.process.poll())
+            self.assertLess(time.monotonic(), deadline, "headwayd accepts no connections")
         daemon.kill(signal.SIGSTOP)
         time.sleep(HEADERS_SECONDS + 1)
         daemon.kill(signal.SIGCONT)
