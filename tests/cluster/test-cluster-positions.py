@@ -28,6 +28,7 @@ from releases import build_release, running_release
 from support import long, needs
 
 FOREIGN = "1@1a2b3c4d"
+CLUSTER_TAG = slice(3, 5)
 
 
 def read_last_position(stream):
@@ -132,6 +133,21 @@ class ResumptionTest(PositionCase):
         self.close(a)
         self.assertEqual(b.replay(f"?after=0{position[1:]}"), ["restart"])
 
+    def fill_another_cluster(self, epoch):
+        """Returns a machine of a cluster whose tag differs from the one in @epoch.
+
+        One cluster in 2500 has the same tag by chance (decision 231).
+        """
+        for name in "c", "d", "e":
+            self.sql(f"CREATE DATABASE {name}")
+            machine = self.machine(name, self.servers.address(name))
+            self.fill(machine)
+            # The first bus got its epoch before the machine had reached the database.
+            machine.request("PUT", "/bus/other", {"storage": "cluster"})
+            if machine.request("GET", "/bus/other")[1]["epoch"][CLUSTER_TAG] != epoch[CLUSTER_TAG]:
+                return machine
+        self.fail(f"every cluster has the tag of {epoch}")
+
     def test_position_0_is_valid_in_the_whole_cluster_and_in_no_other(self):
         a, b = self.machine("a"), self.joining_machine("b")
         a.request("PUT", "/bus/other", {"storage": "cluster"})
@@ -140,9 +156,7 @@ class ResumptionTest(PositionCase):
         position = read_last_position(stream)
         for machine in a, b:
             self.assertEqual(machine.replay(f"?after={position}"), [1, 2, 3])
-        self.sql("CREATE DATABASE other")
-        stranger = self.machine("c", self.servers.address("other"))
-        self.fill(stranger)
+        stranger = self.fill_another_cluster(position.partition("@")[2])
         self.assertEqual(stranger.replay(f"?after={position}"), ["unknown_position", 1, 2, 3])
 
     def assert_command_fails_over(self, program, a):
