@@ -40,6 +40,10 @@ class Starved(Case):
 
     def test_a_peer_that_is_not_identified_yet_is_served(self):
         daemon = self.run_daemon()
+        # The creation of a bus has a time limit of its own, which the stop would exceed.
+        creator = self.connect(daemon)
+        creator.sendall(POST + b"1")
+        self.assertIn(b" 200 ", creator.recv(999))
         daemon.kill(signal.SIGSTOP)
         peers = [self.connect(daemon) for _ in range(400)]
         for peer in peers:
