@@ -144,7 +144,7 @@ class History(Case):
         program = self.script(
             """
             events = Headway.Subscription(client=client, bus='b', values=True, patterns=['v.*'])
-            events.connect('lost', lambda *_: None)  # or a value that comes late gives a LossWarning
+            events.connect('lost', lambda *_: None)  # without it, a late value causes a LossWarning
             print([events.next().topic for _ in range(3)]); events.pause(); input()
             print(sorted((event.topic, event.json) for event in (next(iter(events)) for _ in range(3))))"""
         )

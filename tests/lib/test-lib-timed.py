@@ -115,6 +115,7 @@ class Timed(Case):
         program = self.script(
             """
             own, results = Headway.Client(uri=client.uri, retry_ms=3600000), []
+            print(own.publish('b', 't', 1)); input()
             for bus in range(20):
                 event = Headway.Event.new_from_json('{"topic":"t","data":1,"delayMs":60000}')
                 own.schedule_async(f'b{bus}', event, None, lambda _, result: results.append(result))
@@ -124,7 +125,11 @@ class Timed(Case):
                 try: print(own.schedule_finish(result))
                 except GLib.Error as error: print(error.message)"""
         )
-        self.assertEqual(self.output(program, advice="is in memory")[-1], "the client is closed")
+        program.wait_lines(1)
+        self.daemon.kill(signal.SIGSTOP)
+        self.addCleanup(self.daemon.kill, signal.SIGCONT)
+        self.proceed(program)
+        self.assertEqual(self.output(program)[1:], ["the client is closed"] * 20)
 
 
 class TimedOverHttp(Timed):
