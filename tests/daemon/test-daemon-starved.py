@@ -19,15 +19,18 @@ class Starved(Case):
         connection.connect()
         return connection.sock
 
+    def publish(self, daemon):
+        peer = self.connect(daemon)
+        peer.sendall(POST + b"1")
+        self.assertIn(b" 200 ", peer.recv(999))
+
     def test_what_has_arrived_in_time_is_served(self):
         daemon = self.run_daemon()
         headers, bodies = ([self.connect(daemon) for _ in range(200)] for _ in range(2))
         silent = self.connect(daemon)
         for peer in bodies:
             peer.sendall(POST)
-        last = self.connect(daemon)
-        last.sendall(POST + b"1")
-        self.assertIn(b" 200 ", last.recv(999))
+        self.publish(daemon)
         daemon.kill(signal.SIGSTOP)
         for peer in headers:
             peer.sendall(POST + b"1")
@@ -41,9 +44,7 @@ class Starved(Case):
     def test_a_peer_that_is_not_identified_yet_is_served(self):
         daemon = self.run_daemon()
         # The creation of a bus has a time limit of its own, which the stop would exceed.
-        creator = self.connect(daemon)
-        creator.sendall(POST + b"1")
-        self.assertIn(b" 200 ", creator.recv(999))
+        self.publish(daemon)
         daemon.kill(signal.SIGSTOP)
         peers = [self.connect(daemon) for _ in range(400)]
         for peer in peers:
