@@ -19,6 +19,7 @@ COMMITS = {
     "0.7.0": "509d9a39",
     "0.8.0": "c5404362",
     "0.9.0": "f1b4a8b0",
+    "0.10.0": "b77a15c0",
 }
 # From GLib 2.76 on, g_string_append_len() is also a macro, which cannot take the compound literal
 # that 0.4.0 and 0.5.0 pass to it. Parentheses select the function.

@@ -113,6 +113,13 @@ class ReleaseChecks:
             {"id": 1, "duplicate": True},
         )
 
+    def send_chained(self, bus, number):
+        """For the data of 0.10.0 and later. Returns the answer, which can be an error."""
+        event = {"topic": "t", "data": number, "principal": "shop"}
+        headers = {"Idempotency_Key": f"answer.{number}", "Prefer": "chained-keys"}
+        with contextlib.closing(self.daemon.http()) as connection:
+            return ask(connection, "POST", f"/bus/{bus}/events", event, **headers)[1]
+
     def assert_priorities_hold(self):
         """For the data of 0.5.0 and later."""
 

@@ -4,6 +4,7 @@
 import contextlib
 import datetime
 import gzip
+import itertools
 import json
 import os
 import pathlib
@@ -396,6 +397,63 @@ class Killed09Test(Killed08Test):
     def test_a_key_whose_deletion_was_deferred_stays_forgotten(self):
         self.daemon = self.run_daemon()
         self.assertEqual(self.import_lines([0]), 0)
+
+
+class Checks010:
+    """For what 0.10.0 and later have left both after a clean stop and after SIGKILL."""
+
+    def assert_chain_goes_on(self, bus, newest):
+        last_id = self.call("GET", bus)["lastEventId"]
+        for number in range(newest):
+            self.assertEqual(self.send_chained(bus, number).get("code"), "key_reused", number)
+        self.assertEqual(self.send_chained(bus, newest), {"id": last_id, "duplicate": True})
+        self.assertEqual(self.send_chained(bus, newest + 1), {"id": last_id + 1})
+
+    def test_only_the_newest_key_of_a_chain_holds(self):
+        for newest in 4, 5:
+            self.daemon = self.run_daemon()
+            self.assert_chain_goes_on("chained", newest)
+            self.daemon.close()
+
+    def test_an_expired_bus_that_the_floor_has_passed_returns_with_its_options(self):
+        self.daemon = self.run_daemon()
+        self.assertGreater(self.publish_to("early")[1]["id"], self.last_id_of_early_bus)
+        options = {"storage": "durable", "keepBytes": 2 << 20, "expireSeconds": 3600}
+        self.assertEqual(narrow(self.call("GET", "early"), options), options)
+
+
+class Upgrade010Test(Checks010, Upgrade09Test):
+    fixture = STATES / "release-0.10.0"
+    remaining = {**Upgrade09Test.remaining, "shared/groups/g": [1027, 1029, 1030, 1031]}
+    first_id_of_late_buses, last_id_of_early_bus = 1429, 1
+
+    def test_a_chain_of_a_memory_bus_goes_on(self):
+        self.daemon = self.run_daemon()
+        self.assert_chain_goes_on("answers", 4)
+
+
+class Clock010Test(Clock05Test):
+    fixture = STATES / "release-0.10.0"
+
+
+class Killed010Test(Checks010, Killed09Test):
+    fixture = STATES / "release-0.10.0-killed"
+    last_id_of_early_bus = 2
+
+    def test_deferred_heads_and_keys_of_many_buses_outlast_a_further_crash(self):
+        first_id = self.saved["answers"]["/bus/user0"]["firstEventId"]
+        # The second start finds the last key too.
+        for count in 8, 9:
+            self.daemon = self.run_daemon()
+            for bus, number in itertools.product(range(40), range(9)):
+                event = {"topic": "t", "data": number, "principal": "shop"}
+                answer = self.call(
+                    "POST", f"user{bus}/events", event, Idempotency_Key=f"order/{number}"
+                )
+                self.assertEqual(
+                    (answer["id"], "duplicate" in answer), (first_id + number, number < count), bus
+                )
+            self.daemon.close()
 
 
 if __name__ == "__main__":
