@@ -152,9 +152,14 @@ class Upgrade08(Upgrade07):
     fixture = HERE / "release-0.8.0"
 
 
-@long(also_small=True)
+@long
 class Upgrade09(Upgrade08):
     fixture = HERE / "release-0.9.0"
+
+
+@long(also_small=True)
+class Upgrade010(Upgrade09):
+    fixture = HERE / "release-0.10.0"
 
 
 @long
@@ -264,6 +269,11 @@ class Deploy08(Deploy07):
 @needs("release:0.9.0")
 class Deploy09(Deploy08):
     release = "0.9.0"
+
+
+@needs("release:0.10.0")
+class Deploy010(Deploy09):
+    release = "0.10.0"
 
 
 if __name__ == "__main__":

@@ -322,6 +322,14 @@ class OlderWorkers(Case):
     def test_a_member_on_this_version_wakes_a_chord_of_0_9(self):
         self.assert_wakes_beside("0.9.0", old_queue="celery", new_queue="other")
 
+    @needs("release:0.10.0")
+    def test_a_member_on_0_10_wakes_a_chord_of_this_version(self):
+        self.assert_wakes_beside("0.10.0", old_queue="other", new_queue="celery")
+
+    @needs("release:0.10.0")
+    def test_a_member_on_this_version_wakes_a_chord_of_0_10(self):
+        self.assert_wakes_beside("0.10.0", old_queue="celery", new_queue="other")
+
     def test_a_chord_polls_once_a_member_has_ended_on_0_4(self):
         self.older_worker("0.4.0", "-Qother")
         self.start_chord(

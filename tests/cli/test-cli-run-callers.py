@@ -325,5 +325,10 @@ class Release09(Release08):
     version = "0.9.0"
 
 
+@needs("release:0.10.0")
+class Release010(Release09):
+    version = "0.10.0"
+
+
 if __name__ == "__main__":
     main()

@@ -122,5 +122,9 @@ class Upgrade09(Upgrade08):
     fixture = HERE / "release-0.9.0.tar.gz"
 
 
+class Upgrade010(Upgrade09):
+    fixture = HERE / "release-0.10.0.tar.gz"
+
+
 if __name__ == "__main__":
     main()

@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import ageing
 from ageing import DAY
-from cluster_harness import HERE, SCRIPT, main, tell, wait_until
+from cluster_harness import HERE, SCRIPT, Machine, main, tell, wait_until
 from leader_case import JobsCase
 from release_case import ReleaseChecks
 from releases import running_release
@@ -253,14 +253,18 @@ class Upgrade06Test(Upgrade05Test):
         self.assertEqual(self.find_ids("talks", "chat.3.*"), [9, 29, 43])
 
 
-class Upgrade07Test(Upgrade06Test):
-    release, fixture = "0.7.0", "schema-10-0.7.0"
+class Checks07:
+    """For the databases of 0.7.0 and later, whether or not they need a migration."""
 
     def test_a_reader_of_a_closed_bus_goes_on_with_its_successor(self):
         self.join(self.machine("a"), ["again"])
         page = self.call("GET", f"again/log?after={self.saved['positions']['again']}")
         self.assertEqual([event["id"] for event in page["events"]], [3])
         self.assertEqual([(gap["firstId"], gap["lastId"]) for gap in page["gaps"]], [(2, 2)])
+
+
+class Upgrade07Test(Checks07, Upgrade06Test):
+    release, fixture = "0.7.0", "schema-10-0.7.0"
 
     def read_functions(self):
         return self.sql(
@@ -324,6 +328,47 @@ class Upgrade09Test(Upgrade08Test):
     """0.9.0 also stores the same as 0.7.0."""
 
     release = "0.9.0"
+
+
+class Upgrade010Test(Checks07, Upgrade06Test):
+    release, fixture = "0.10.0", "schema-11"
+
+    def list_expired(self):
+        return self.sql("SELECT name FROM headway.bus WHERE has_expired ORDER BY name").split()
+
+    def test_a_resting_bus_wakes(self):
+        alarm = "SELECT alarm FROM headway.bus WHERE name = 'resting'"
+        self.assertNotEqual(self.sql(alarm), "")
+        self.join(self.machine("a"), ["resting"])
+        self.assertEqual(self.call("GET", "resting")["expireSeconds"], 7 * DAY)
+        self.assertEqual(self.call("POST", "resting/events", {"topic": "t", "data": 3})["id"], 3)
+        self.assertEqual(self.find_ids("resting", "t"), [1, 2, 3])
+        self.assertEqual(self.sql(alarm), "")
+
+    def test_buses_expire_whether_they_rest_or_not(self):
+        self.join(self.machine("a"), ["inbox"])
+        self.assert_migrated()
+        # The stored times are in 2100, so they first move to the present.
+        ahead = self.sql("SELECT extract(epoch FROM date '2100-01-01' - now())::bigint")
+        ageing.skip_pause(self.sql, int(ahead) + DAY)
+        ageing.skip(self.sql, int(ahead) + 6 * DAY, "name = 'resting'")
+        self.assertEqual(self.list_expired(), ["gone"])
+        ageing.skip(self.sql, int(ahead), "name = 'session'")
+        wait_until(lambda: ageing.skip(self.sql, DAY) or len(self.list_expired()) > 2, "the expiry")
+        self.assertEqual(self.list_expired(), ["gone", "resting", "session"])
+
+    def test_an_expired_bus_returns_with_its_options(self):
+        settings = f"cluster='{self.servers.address()}'\nstorage='cluster'\n"
+        self.join(Machine(self, "a", settings), ["inbox"])
+        self.assertEqual(self.call("POST", "gone/events", {"topic": "t", "data": 3})["id"], 4)
+        bus = self.call("GET", "gone")
+        self.assertEqual((bus["storage"], bus["expireSeconds"]), ("cluster", 1))
+
+    def test_a_chain_goes_on_and_takes_no_late_copy(self):
+        self.join(self.machine("a"), ["chained"])
+        self.assertEqual(self.send_chained("chained", 4), {"id": 5, "duplicate": True})
+        self.send_chained("chained", 0)
+        self.assertEqual(self.send_chained("chained", 5), {"id": 6})
 
 
 class ExpiryCase(JobsCase):
