@@ -76,9 +76,15 @@ class ChatCase(TwoMachines, SiteCase):
             text = changed(path.read_text(encoding="utf-8"), self.changes)
             self.write(path.relative_to(CHAT), text)
         self.worker = self.start(*self.command("worker"))
-        self.app = self.serve(app, *self.command("app"))
+        self.start_app()
+        self.start_nginx()
+
+    def start_nginx(self):
         module = {"/usr/local/share/headway/headway-browser.js": BROWSER_MODULE}
-        self.serve(self.port, "sh", "-ec", commands("nginx", module))
+        self.nginx = self.serve(self.port, "sh", "-ec", commands("nginx", module))
+
+    def start_app(self):
+        self.app = self.serve(self.changes["8000"], *self.command("app"))
 
     def command(self, name):
         address, *lines = commands(f"{self.language} app", self.changes).splitlines()

@@ -59,6 +59,7 @@ class Site:
 
     def open(self, user, answer, ticket):
         query = f"ticket={ticket}&after={answer['after']}"
+        query += f"&topic={answer['topic']}&topic={answer['topic']}.*"
         return self.send(f"GET /bus/{answer['bus']}/events?{query}", user)
 
     async def read(self, user, answer, reconnects=False, on_words=None):
@@ -67,7 +68,7 @@ class Site:
         With `reconnects`, it resumes a stream that a restart of headwayd has ended.
         It calls `on_words` whenever a part of the answer arrives.
         """
-        ticket = await self.call(user, "ticket", answer["topic"])
+        ticket = await self.call(user, "ticket")
         words, position = [], answer["after"]
         while True:
             reader, writer, status = await self.open(user, answer | {"after": position}, ticket)

@@ -11,7 +11,8 @@ import chromium
 import harness
 import servers
 from browser import SITE_NAME
-from chat_case import ChatCase, commands
+from chat_case import commands
+from chat_page import LONG_LEASE, PageCase
 from chat_visitors import Site, VisitorCase, for_each
 from shell_case import blocks
 from site_case import changed, example
@@ -20,7 +21,6 @@ from support import long, needs, require
 DESKTOP = "Show requests on the desktop"
 NOTIFICATIONS = "org.freedesktop.Notifications"
 ESCAPED = "push &lt;b&gt; &amp; origin count-to-1"
-LONG_LEASE = {"leaseMs: 5000": "leaseMs: 300_000", "lease=5": "lease=300"}
 SHORT_DEADLINE = {"600_000": "1000", "DEADLINE = 600": "DEADLINE = 1"}
 # dunst exits if the name is taken, so it cannot wait for it.
 QUEUED_DAEMON = f"""
@@ -73,7 +73,7 @@ class AgentCase(VisitorCase):
             topics = f"'{answer['topic']}' '{answer['topic']}.*'"
             lines = self.shell(f"headway log {answer['bus']} {topics} --json || true").splitlines()
             events = [json.loads(line) for line in lines]
-            ends = [event["type"] for event in events if event["type"] != "message"]
+            ends = [event["type"] for event in events if event["type"].startswith("job_")]
             text = "".join(event["data"] for event in events if event["type"] == "message")
             return ends and (ends[0], text)
 
@@ -116,7 +116,7 @@ class Requests:
 
         async def decide_beside_streams():
             site = Site(self.port)
-            ticket = await site.call("ann", "ticket", answer["topic"])
+            ticket = await site.call("ann", "ticket")
             with contextlib.ExitStack() as streams:
                 for _ in range(33):
                     streams.callback((await site.open(None, answer, ticket))[1].close)
@@ -156,7 +156,7 @@ class Requests:
         self.start_chat(LONG_LEASE)
         answer, request = self.ask()
         with self.worker_paused():
-            self.assertEqual(self.call("ann", "stop", answer["topic"]), 1)
+            self.assertEqual(self.call("ann", "stop", str(answer["id"])), 1)
             self.assertEqual(self.list_requests(answer), [request])
             self.assertEqual(self.decide("ann", "allow", request), 409)
         self.assert_ends(answer, "job_cancelled", "1 ")
@@ -226,7 +226,7 @@ class Requests:
         second = self.call("ann", "ask", "2")
         self.assert_ends(self.call("bob", "ask", "1"), "job_done", "1 ")
         self.assertEqual(self.shell(f"headway log {second['bus']} '{second['topic']}.*'"), "")
-        self.assertEqual(self.call("ann", "stop", first["topic"]), 1)
+        self.assertEqual(self.call("ann", "stop", str(first["id"])), 1)
         self.assert_ends(second, "job_done", "1 2 ")
 
     def test_output_that_is_larger_than_an_event_fails_the_turn(self):
@@ -296,85 +296,76 @@ class PythonTest(Requests, AgentCase):
 
 
 @long(also_small=True)
-class PageTest(ChatCase):
+class PageTest(PageCase):
     language = "python3"
-
-    def ask(self, question):
-        self.page.wait_text("form button", "Ask")
-        self.page.run(f"document.forms[0].question.value = {question!r}")
-        self.page.click("form button")
 
     def assert_requests(self, pages, text):
         for self.page in pages:
             self.page.command("Page.bringToFront")
-            self.page.wait_text("#requests code", f"^{text}$")
+            self.page.wait_text("#requests :enabled code", f"^{text}$")
             self.assertEqual((self.page.text("#error"), self.page.text("#notice")), ("", ""))
 
     def test_a_request_shows_in_every_tab_and_after_a_reload_and_a_crash(self):
         self.start_chat({"git push": "<i>push</i>"})
         action = "<i>push</i> origin count-to-2"
-        pages = []
+        self.page.wait_text("form button", "Ask")
+        pages = [self.page]
         # With two streams in each tab, these would use up the connections of the browser.
-        for count in range(4):
+        for count in range(3):
             self.open(self.url)
             pages.append(self.page)
             if count == 0:
-                self.page.wait_text("form button", "Ask")
-            if count == 1:
-                self.ask("Count to 2, then push")
+                self.submit("Count to 2, then push")
                 self.assert_requests(pages, action)
         self.page.load(self.url)
         self.headwayd.restart(signal.SIGKILL)
         self.assert_requests(reversed(pages), action)
-        self.page.click("#requests [name=allow]")
+        self.decide("allow")
         self.assert_requests(pages, "")
         self.page.wait_text(".text", "^1 2 Pushed.$")
 
-        self.ask("Count to 1, then push")
+        self.submit("Count to 1, then push")
         self.page.wait_text("#requests code", "count-to-1$")
-        self.page.click("#requests [name=deny]")
-        self.page.wait_text("output", "^Done Done$")
+        self.decide("deny")
+        self.page.wait_text("article output", "^Done Done$")
         self.page.load(self.url)
         self.page.wait_text(".text", "^1 2 Pushed. 1 Not pushed.$")
         self.assert_requests([self.page], "")
 
     def test_a_tab_is_told_that_another_has_decided_first(self):
         self.start_chat(LONG_LEASE)
-        self.open(self.url)
-        self.ask("1 push")
+        self.submit("1 push")
         self.page.wait_text("#requests code", "push")
         self.worker.pause()
         self.page.run(
-            "fetch('/api/requests', {method: 'POST'}).then(response => response.json())"
-            ".then(open => fetch('/api/deny', {method: 'POST', body: Object.keys(open)[0]}))"
+            "fetch('/api/watch', {method: 'POST'}).then(response => response.json())"
+            ".then(({requests}) => "
+            "fetch('/api/deny', {method: 'POST', body: Object.keys(requests)[0]}))"
             ".then(response => response.status)"
         )
-        self.page.run("document.querySelector('#error').textContent = 'Please reload'")
-        self.page.click("#requests [name=allow]")
-        self.page.wait_text("#notice", "git push origin count-to-1.* already decided")
-        self.assertEqual(self.page.text("#error"), "Please reload")
+        self.decide("allow")
+        self.page.wait_text("#notice", "already decided")
         self.worker.resume()
+        self.page.wait_text("#requests output", "^No longer open$")
         self.page.wait_text(".text", "^1 Not pushed.$")
-        self.ask("Count to 1")
+        self.submit("Count to 1")
         self.assertEqual(self.page.text("#notice"), "")
 
     def test_a_request_stays_in_a_tab_that_begins_another_answer(self):
         self.start_chat()
-        self.open(self.url)
         idle = self.page
         idle.wait_text("form button", "Ask")
         self.open(self.url)
-        self.ask("1 push")
+        self.submit("1 push")
         self.assert_requests([idle], "git push origin count-to-1")
-        self.ask("2 push")
+        self.submit("2 push")
         self.assert_requests([idle], "git push origin count-to-1 git push origin count-to-2")
-        self.page.click("#requests [name=deny]")
+        self.decide("deny")
         self.assert_requests([idle], "git push origin count-to-2")
 
     def test_a_request_shows_although_the_bus_has_dropped_its_event(self):
         self.start_chat()
-        self.open(self.url)
-        self.ask("1 push")
+        self.submit("1 push")
         self.page.wait_text("#requests code", "push")
         (bus,) = (
             name for name in self.shell("headway buses").split() if name.startswith("answers.")
@@ -383,8 +374,8 @@ class PageTest(ChatCase):
         self.shell(f"headway pub {bus} filler --lines", ("x" * 30_000 + "\n") * 100)
         harness.wait_for(lambda: not self.shell(f"headway log {bus} 'permission.*'"), "retention")
         self.page.load(self.url)
-        self.page.wait_text("output", "^No longer available$")
-        self.page.click("#requests [name=allow]")
+        self.page.wait_text("article output", "^No longer available$")
+        self.decide("allow")
         self.shell("headway wait questions")
         self.assertIn("Pushed.", self.shell(f"headway log {bus} --last=5"))
 
@@ -432,7 +423,7 @@ class NotifierTest(AgentCase):
         self.headwayd.restart(signal.SIGKILL)
         self.assertEqual(self.decide("ann", "allow", self.request), 200)
         self.wait_shown(1)
-        self.call("ann", "stop", second["topic"])
+        self.call("ann", "stop", str(second["id"]))
         self.wait_shown(0)
         (history,) = json.loads(self.shell("dunstctl history"))["data"]
         self.assertEqual(

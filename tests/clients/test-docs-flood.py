@@ -105,7 +105,7 @@ class Flood:
         self.assertEqual(len(accepted), min(count, 10))
         yield accepted[0]
         for answer in accepted:
-            self.assertEqual(await self.site.call(FLOODER, "stop", answer["topic"]), 1)
+            self.assertEqual(await self.site.call(FLOODER, "stop", str(answer["id"])), 1)
         await asyncio.to_thread(self.shell, "headway wait questions || true")
 
     @contextlib.asynccontextmanager
@@ -127,7 +127,7 @@ class Flood:
             streams.callback(writer.close)
 
         answer = await self.site.call(FLOODER, "ask", "1")
-        ticket = await self.site.call(FLOODER, "ticket", answer["topic"])
+        ticket = await self.site.call(FLOODER, "ticket")
         with contextlib.ExitStack() as streams:
             await for_each(range(STREAMS), 100, hold)
             yield
@@ -146,7 +146,7 @@ class Flood:
             readers.append(reader)
 
         answer = await self.site.call(FLOODER, "ask", "1")
-        ticket = await self.site.call(FLOODER, "ticket", answer["topic"])
+        ticket = await self.site.call(FLOODER, "ticket")
         line = f"GET /bus/{answer['bus']}/log?ticket={ticket}&wait=60&types=none"
         readers = []
         with contextlib.ExitStack() as polls:
@@ -159,9 +159,8 @@ class Flood:
         """The application is stopped while they arrive, so that it finishes none of them."""
 
         def begin(cookie):
-            return self.site.begin("POST /api/ticket", cookie, answer["topic"])
+            return self.site.begin("POST /api/ticket", cookie)
 
-        answer = await self.site.call(FLOODER, "ask", "1")
         with contextlib.ExitStack() as stack:
             os.killpg(self.app.process.pid, signal.SIGSTOP)
             stack.callback(os.killpg, self.app.process.pid, signal.SIGCONT)

@@ -2,7 +2,6 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """The chat of docs/streaming.md in Chromium behind nginx, with each of its back ends."""
 import json
-import os
 import re
 import signal
 import time
@@ -10,72 +9,17 @@ import time
 import chromium
 import harness
 import servers
-from chat_case import CHAT, ChatCase, commands
+from chat_case import CHAT, commands
+from chat_page import INTERRUPTED, PageCase, counted
 from site_case import ROOT
 from support import long, needs, require
 
 ENDLESS = 1_000_000
-# The model waits after its tenth token for as long as the file `hold` exists.
-GATES = {
-    "else yield await": "else { while (number > 10 && existsSync('hold')) "
-    "await setTimeout(20, 0, { signal }); yield await",
-    "`${number} `, { signal });": "`${number} `, { signal }); }",
-    "import { Client": "import { existsSync } from 'node:fs'; import { Client",
-    "await asyncio.sleep": "while number > 10 and os.path.exists('hold'):\n"
-    "                await asyncio.sleep(0.02)\n            await asyncio.sleep",
-    "import re": "import os, re",
-}
 # The model fails for the question that the form suggests.
 FAILURES = {
     "  const [, count": "  if (question.includes('500')) throw Error('secret');\n  const [, count",
     "    found =": "    assert '500' not in question, 'secret'\n    found =",
 }
-
-
-def counted(count):
-    return " ".join(str(number + 1) for number in range(count))
-
-
-class PageCase(ChatCase):
-    def start_site(self, port, changes=None):
-        super().start_site(port, {**GATES, **(changes or {})})
-        self.open(self.url)
-
-    def bus(self):
-        return self.call("list")[0]["bus"]
-
-    def ask(self, count):
-        before = self.page.run("document.querySelectorAll('article').length")
-        self.page.run(f"document.forms[0].question.value = 'Count to {count}'")
-        self.page.click("form button")
-        self.page.wait_text(f"article:nth-child({before + 1}) .text", "^1")
-
-    def ask_and_hold(self, count):
-        self.write("hold", "")
-        self.ask(count)
-        self.assert_shows("Writing", 10)
-
-    def release(self):
-        os.unlink(f"{self.folder}/hold")
-
-    def assert_shows(self, state, count):
-        self.page.wait_text("article:last-child output", f"^{state}$")
-        self.page.wait_text("article:last-child .text", f"^{counted(count)}$")
-        self.assertEqual(self.page.text("#error"), "")
-
-    def call(self, name, body=""):
-        """Returns the result of the back end, or the status of its refusal."""
-        return self.page.run(
-            f"fetch('/api/{name}', {{method: 'POST', body: '{body}'}})"
-            ".then(response => response.ok ? response.json() : response.status)"
-        )
-
-    def drop_stored_answers(self):
-        bus = self.bus()
-        self.shell(f"headway set {bus} --keep-bytes=1048576 --ring-size=16")
-        self.shell(f"headway pub {bus} filler --lines", ("x" * 30_000 + "\n") * 100)
-        log = f"headway log {bus} '{bus.removeprefix('answers.')}.*'"
-        harness.wait_for(lambda: not self.shell(log), "the retention")
 
 
 class Scenarios:
@@ -109,7 +53,6 @@ class Scenarios:
         self.page.load(self.url)
         self.page.wait_text("output", "^Done Done$")
         self.assertEqual(self.page.text(".text"), f"{counted(20)} {counted(5)}")
-        # The page keeps only the stream for the requests of agents.
         self.wait_readers(self.bus(), 1)
 
     def test_the_stop_button_stops_the_model(self):
@@ -159,25 +102,25 @@ class Scenarios:
     def test_an_expired_ticket_is_replaced(self):
         self.start_chat({"600": "4"})
         self.ask_and_hold(30)
-        harness.wait_for(lambda: len(self.page.requests("/api/ticket")) > 2, "two new tickets")
+        harness.wait_for(lambda: len(self.page.requests("/events")) > 2, "two new streams")
         self.release()
         self.assert_shows("Done", 30)
 
     def test_another_user_can_neither_read_nor_stop_an_answer(self):
         self.start_chat()
         self.ask_and_hold(30)
-        foreign, foreign_bus = self.call("list")[0]["topic"], self.bus()
+        (foreign,) = self.call("list")
         self.page.command("Network.clearBrowserCookies")
         self.page.load(self.url)
         self.ask(5)
         self.assert_shows("Done", 5)
-        (own,) = (answer["topic"] for answer in self.call("list"))
-        for topic in foreign, "*":
-            self.assertEqual([self.call(name, topic) for name in ("ticket", "stop")], [404, 404])
-        query = f"events?follow=0&after=0&ticket={self.call('ticket', own)}"
+        self.assertEqual(self.call("stop", foreign["id"]), 0)
+        for body in foreign["topic"], "*", "", "0", "9" * 30:
+            self.assertEqual(self.call("stop", body), 400)
+        query = f"events?follow=0&after=0&ticket={self.call('ticket', foreign['topic'])}"
         read = "fetch('/bus/%s/%s').then(response => response.text())"
         self.assertIn('"type":"message"', self.page.run(read % (self.bus(), query)))
-        self.assertNotIn('"type":"message"', self.page.run(read % (foreign_bus, query)))
+        self.assertNotIn('"type":"message"', self.page.run(read % (foreign["bus"], query)))
         self.release()
         self.shell("headway wait questions 1")
 
@@ -203,7 +146,7 @@ class Scenarios:
         self.ask_and_hold(30)
         self.worker.kill()
         killed = time.time()
-        self.assert_shows("Failed", 10)
+        self.assert_shows(INTERRUPTED, 10)
         print(f"# the page was told after {time.time() - killed:.1f} s")
         # The time of the report does not depend on how fast a busy machine runs Chromium.
         lines = self.shell(f"headway log {self.bus()} --json").splitlines()

@@ -40,7 +40,8 @@ class AiChatCase(FrameworkCase):
         address, worker, app = self.commands("node app")
         self.worker_command = "sh", "-c", f"{address}; {worker}"
         self.worker = self.start(*self.worker_command)
-        self.serve(self.app_port, "sh", "-c", f"{address}; {app}")
+        self.app_command = "sh", "-c", f"{address}; {app}"
+        self.app = self.serve(self.app_port, *self.app_command)
         self.serve(self.site_port, *self.commands("nginx")[-1].split())
         self.visit()
 
@@ -53,7 +54,7 @@ class AiChatCase(FrameworkCase):
     def ask(self, count):
         self.page.wait_text("button", "Ask")
         self.page.run(f"document.forms[0].question.value = 'Q{count}'")
-        self.page.click("button")
+        self.page.click("form button")
 
     def ask_and_hold(self):
         self.write("hold", "")
@@ -138,6 +139,21 @@ class ChatTest(AiChatCase):
         self.start(*self.worker_command)
         self.assert_shows("Q5 1 2 3 The answer failed Ask")
 
+    def test_an_expired_lease_is_an_interruption(self):
+        self.ask_and_hold()
+        self.worker.kill()
+        self.assert_shows("Q5 1 2 3 The answer was interrupted.* may have run. Ask")
+
+    def test_an_answer_can_be_stopped_after_a_restart_of_the_application(self):
+        self.ask_and_hold()
+        self.assertEqual(self.page.run("document.activeElement.name"), "question")
+        self.app.kill()
+        self.assert_shows("Q5 1 2 3 Stop The server is unreachable.*")
+        self.serve(self.app_port, *self.app_command)
+        self.assert_survives_reload("Q5 1 2 3 Stop")
+        self.page.click("button")
+        self.wait_log("aborted")
+
     def test_a_dropped_answer_is_an_error(self):
         self.ask_and_hold()
         bus = self.bus()
@@ -154,7 +170,8 @@ class ChatTest(AiChatCase):
         self.ask(2)
         self.assert_shows("Q2 1 2 Ask")
         self.ask("x" * 100_000)
-        self.assert_shows("Q2 1 2 Qx+ ask failed with the status 413 Ask")
+        self.assert_shows("Q2 1 2 The text is too long. The limit is 100000 characters. Ask")
+        self.assertEqual(self.page.run("document.forms[0].question.value.length"), 100_001)
         self.page.click("[value='New conversation']")
         self.assert_shows("Ask")
         self.ask(3)

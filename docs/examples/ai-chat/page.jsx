@@ -3,19 +3,25 @@
 import { useChat } from '@ai-sdk/react';
 import { StrictMode } from 'react';
 import { createRoot } from 'react-dom/client';
-import { LOST, call, createTransport } from './transport.js';
+import { call, watchServer } from './public/api.js';
+import { LOST, createTransport } from './transport.js';
 
 function Chat({ transport, saved }) {
-  const chat = useChat({ transport, messages: saved, resume: true });
+  function onError(error) {
+    // A refused question leaves the conversation, and is still in the field.
+    if (error.isRefusal) chat.setMessages((messages) => messages.slice(0, -1));
+  }
+  const chat = useChat({ transport, messages: saved, resume: true, onError });
+  const isAnswering = ['submitted', 'streaming'].includes(chat.status);
   function ask(event) {
     event.preventDefault();
-    chat.sendMessage({ text: event.target.question.value });
+    event.target.question.focus();
+    if (!isAnswering) chat.sendMessage({ text: event.target.question.value });
   }
   function startAnew() {
     chat.setMessages([]);
     chat.clearError();
   }
-  const isAnswering = ['submitted', 'streaming'].includes(chat.status);
   // The job may still be running after the page has lost track of its answer.
   const canStop = isAnswering || chat.error?.message === LOST;
   return (
@@ -27,17 +33,16 @@ function Chat({ transport, saved }) {
       ))}
       <p role="alert">{chat.error?.message}</p>
       {canStop && <button onClick={() => transport.stop().catch(alert)}>Stop</button>}
-      {!isAnswering && (
-        <form onSubmit={ask}>
-          <input name="question" aria-label="Question" defaultValue="Count to 500" required />
-          <button>Ask</button>
-          <input type="button" value="New conversation" onClick={startAnew} />
-        </form>
-      )}
+      <form onSubmit={ask}>
+        <input name="question" aria-label="Question" defaultValue="Count to 500" required />
+        <button hidden={isAnswering}>Ask</button>
+        <input type="button" value="New conversation" hidden={isAnswering} onClick={startAnew} />
+      </form>
     </>
   );
 }
 
+watchServer(() => document.querySelector('button[hidden]') !== null); // during an answer
 const root = createRoot(document.querySelector('main'));
 try {
   const latest = (await call('list')).at(-1);

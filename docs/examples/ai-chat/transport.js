@@ -2,17 +2,13 @@
 // Connects useChat to the back end of docs/streaming.md, and reads the answers from headwayd.
 import { createUIMessageStream } from 'ai';
 import { subscribe } from 'headway-client/browser';
+import { call } from './public/api.js';
 
 export const LOST = 'The answer is no longer available';
-
-export async function call(name, body) {
-  const response = await fetch(`/api/${name}`, { method: 'POST', body });
-  if (!response.ok) throw new Error(`${name} failed with the status ${response.status}`);
-  return response.json();
-}
+const INTERRUPTED = 'The answer was interrupted. Some or all of this turn may have run.';
 
 function follow({ bus, topic, after }, abortSignal) {
-  const ticket = () => call('ticket', topic);
+  const ticket = () => call('ticket');
   const loss = new AbortController();
   const signal = AbortSignal.any([abortSignal, loss.signal]);
   const topics = [topic, `${topic}.*`];
@@ -22,6 +18,9 @@ function follow({ bus, topic, after }, abortSignal) {
     let run;
     for await (const event of subscribe(`/bus/${bus}/events`, options)) {
       if (event.type === 'job_cancelled') return;
+      if (event.type === 'job_failed' && event.data.reason === 'lease_expired') {
+        throw new Error(INTERRUPTED);
+      }
       if (['job_failed', 'job_done'].includes(event.type)) throw new Error('The answer failed');
       if (event.type !== 'message') continue;
       // useChat cannot take text back, so only the first run counts, and it must reach its end.
@@ -44,6 +43,6 @@ export function createTransport(answer) {
     },
     reconnectToStream: async ({ abortSignal }) =>
       answer ? follow(await answer, abortSignal) : null,
-    stop: async () => call('stop', (await answer).topic),
+    stop: async () => call('stop', (await answer).id),
   };
 }

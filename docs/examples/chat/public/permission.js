@@ -1,66 +1,76 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
-// Shows the open requests of the user's agents, as docs/agents.md describes.
-import { call } from './api.js';
-import { subscribe } from './headway-browser.js';
+// Shows the requests of the user's agents, as docs/agents.md describes.
+import { call, notify } from './api.js';
 
+const SETTLE_MS = 600;
 const list = document.querySelector('#requests');
-const notice = document.querySelector('#notice');
-const rows = new Map(); // by topic
+const openRows = new Map(); // by topic
+let settling;
 
-document.addEventListener('submit', () => (notice.textContent = ''));
-
-function decide(name, topic, action) {
-  notice.textContent = '';
-  call(name, topic).catch((error) => {
-    notice.textContent =
-      error.status === 409
-        ? `The request "${action}" was already decided or withdrawn.`
-        : `Your decision may not have arrived: ${error.message}`;
-  });
+/** A click just after the rows have appeared or moved was meant for what was there before. */
+function ignoreClicksBriefly() {
+  list.setAttribute('aria-busy', 'true');
+  clearTimeout(settling);
+  settling = setTimeout(() => list.removeAttribute('aria-busy'), SETTLE_MS);
 }
 
-function update({ topic, data }) {
-  if (data === null) {
-    rows.get(topic)?.remove();
-    rows.delete(topic);
-  } else if (!rows.has(topic)) {
-    const row = document.querySelector('#request').content.firstElementChild.cloneNode(true);
-    row.querySelector('code').textContent = data.action;
-    for (const button of row.querySelectorAll('button')) {
-      button.onclick = () => decide(button.name, topic, data.action);
-    }
-    rows.set(topic, row);
-    list.append(row);
+list.addEventListener('scroll', ignoreClicksBriefly);
+window.addEventListener('resize', ignoreClicksBriefly);
+document.addEventListener('visibilitychange', ignoreClicksBriefly);
+
+async function decide(row, name, topic) {
+  if (list.hasAttribute('aria-busy')) return;
+  row.disabled = true;
+  notify('');
+  try {
+    await call(name, topic);
+    row.querySelector('output').value = name === 'allow' ? 'Allowed' : 'Denied';
+  } catch (error) {
+    notify(error.isOutage ? 'Your decision may not have arrived.' : error.message);
+    row.disabled = !error.isOutage || !openRows.has(topic);
   }
 }
 
-function reset(requests) {
-  for (const topic of rows.keys()) if (!requests[topic]) update({ topic, data: null });
-  for (const [topic, data] of Object.entries(requests)) update({ topic, data });
+function open(topic, action) {
+  const row = document.querySelector('#request').content.firstElementChild.cloneNode(true);
+  row.querySelector('code').textContent = action;
+  for (const button of row.querySelectorAll('button')) {
+    button.onclick = () => decide(row, button.name, topic);
+  }
+  removeClosedRequests();
+  openRows.set(topic, row);
+  list.append(row);
+  row.scrollIntoView({ block: 'nearest' });
+  ignoreClicksBriefly();
 }
 
-/**
- * Reads a bus from a position, shows the requests among its events, and yields all others. They share
- * the stream of an answer, so that a tab takes only one of the browser's connections.
- */
-export async function* read(bus, options) {
-  // The stream has only what has changed since its position.
-  reset(await call('requests'));
-  for await (const event of subscribe(`/bus/${bus}/events`, options)) {
-    if (event.topic.startsWith('permission.')) update(event);
-    else yield event;
+/** The row stays, or another one would move under the pointer. */
+function close(topic) {
+  const row = openRows.get(topic);
+  openRows.delete(topic);
+  row.disabled = true;
+  row.classList.add('closed');
+  row.querySelector('output').value ||= 'No longer open';
+}
+
+export function removeClosedRequests() {
+  for (const row of list.querySelectorAll('.closed')) {
+    row.remove();
+    ignoreClicksBriefly();
   }
 }
 
-/** Shows the requests while the page reads no answer, until `signal` is aborted. */
-export async function watchRequests(signal) {
-  const ticket = async () => (await call('watch')).ticket;
-  const { bus } = await call('watch');
-  if (signal.aborted) return;
-  reset({});
-  const options = { ticket, signal, pauseWhenHidden: true };
-  for await (const event of subscribe(`/bus/${bus}/events?values=1`, options)) {
-    if (event.topic.startsWith('permission.')) update(event);
-  }
-  if (!signal.aborted) throw new Error('the bus was closed');
+export function updateRequest({ topic, data }) {
+  if (data !== null && !openRows.has(topic)) open(topic, data.action);
+  if (data === null && openRows.has(topic)) close(topic);
+}
+
+/** `requests` has all that are open, by topic. */
+export function resetRequests(requests) {
+  for (const topic of openRows.keys()) if (!requests[topic]) close(topic);
+  for (const [topic, data] of Object.entries(requests)) updateRequest({ topic, data });
+}
+
+export function hasOpenRequest(answerTopic) {
+  return [...openRows.keys()].some((topic) => topic.startsWith(`permission.${answerTopic}.`));
 }

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: LGPL-2.1-or-later
+// Shows one question of the chat in docs/streaming.md, with its answer.
+import { call, notify } from './api.js';
+import { hasOpenRequest } from './permission.js';
+
+const LOST = 'No longer available';
+const INTERRUPTED = 'Interrupted. Some or all of this turn may have run.';
+
+export class Answer {
+  /** How the answer has ended, if it has. */
+  end;
+  #runs = new Map(); // the text so far, by topic
+  #text;
+  #state;
+  #stop;
+
+  constructor({ question, id, topic, after }) {
+    Object.assign(this, { topic, after });
+    const article = document.querySelector('#answer').content.cloneNode(true);
+    [this.#text, this.#state, this.#stop] = article.querySelectorAll('.text, output, button');
+    article.querySelector('h3').textContent = question;
+    this.#stop.onclick = () =>
+      call('stop', id).then(
+        () => (this.#stop.hidden = true),
+        (error) => notify(`The answer may still be running. ${error.message}`),
+      );
+    document.querySelector('#answers').append(article);
+  }
+
+  /** Prepares for reading the events of the answer from the beginning. */
+  rewind() {
+    this.#runs.clear();
+  }
+
+  /** The stop button stays, because the job may still be running. */
+  markLost() {
+    this.end ??= LOST;
+    this.showState();
+  }
+
+  update({ type, topic, data }) {
+    if (type.startsWith('job_')) this.#stop.hidden = true;
+    if (this.end) return;
+    if (type === 'message') {
+      const text = typeof data === 'string' ? data : ''; // hides the output of tools
+      this.#runs.set(topic, (this.#runs.get(topic) ?? '') + text);
+      this.#text.textContent = [...this.#runs.values()].at(-1);
+    }
+    if (type === 'job_cancelled') this.end = 'Stopped';
+    if (type === 'job_failed') this.end = data.reason === 'lease_expired' ? INTERRUPTED : 'Failed';
+    if (type === 'job_done') {
+      this.#text.textContent = this.#runs.get(data.result) ?? '';
+      this.end = 'Done';
+    }
+    this.showState();
+  }
+
+  showState() {
+    let state = this.#runs.size > 0 ? 'Writing' : 'Waiting';
+    if (hasOpenRequest(this.topic)) state = 'Waiting for your permission';
+    this.#state.value = this.end ?? state;
+  }
+}

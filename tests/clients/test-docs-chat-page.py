@@ -1,0 +1,217 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""The page of the chat does what its user meant, and says what is happening, with each back end."""
+import json
+import signal
+
+import chromium
+import harness
+from chat_page import INTERRUPTED, LONG_LEASE, PageCase, counted
+from support import long, require
+
+WAITS = "Waiting for your permission"
+# Clicks the first Allow in the task in which the page reacts to a change, however slow the machine.
+CLICK_AT_ONCE = """{
+    const list = document.querySelector('#requests');
+    window.click = () => list.querySelector('[name=allow]:enabled').click();
+    window.observer = new MutationObserver(click);
+    observer.observe(list, {childList: true});
+}"""
+
+
+class Scenarios:
+    def assert_states(self, *states):
+        self.page.wait_text("article output", f"^{' '.join(states)}$")
+
+    def find_boxes(self, selector):
+        return self.page.run(
+            f"[...document.querySelectorAll({selector!r})]"
+            ".map(element => ({...element.getBoundingClientRect().toJSON()}))"
+        )
+
+    def assert_field(self, text):
+        self.page.wait_text("form button:enabled", "Ask")
+        self.assertEqual(self.page.run("document.activeElement.name"), "question")
+        self.assertEqual(self.page.run("document.activeElement.value"), text)
+
+    def open_two_requests(self):
+        self.submit("1 push")
+        self.assert_states(WAITS)
+        self.submit("2 push")
+        self.assert_states(WAITS, WAITS)
+
+    @long(also_small=True)
+    def test_a_double_click_allows_one_request(self):
+        self.start_chat()
+        self.open_two_requests()
+        self.wait_requests_settled()
+        first, _ = boxes = self.find_boxes("[name=allow]")
+        self.decide("allow")
+        self.assert_states("Done", WAITS)
+        self.assert_field("")
+        self.assertEqual(self.find_boxes("[name=allow]"), boxes)
+        self.page.click_at(first["x"] + 5, first["y"] + 5, 2)
+        self.decide("deny")
+        self.page.wait_text(".text", "^1 Pushed. 1 2 Not pushed.$")
+        self.page.wait_text("#requests output", "^Allowed Denied$")
+        self.assertEqual(self.page.text("#notice"), "")
+
+    def test_a_click_on_a_request_that_has_just_appeared_or_moved_is_ignored(self):
+        self.start_chat()
+        self.page.run(CLICK_AT_ONCE)
+        self.submit("1 push")
+        self.wait_requests_settled()
+        self.submit("2 push")
+        self.assert_states(WAITS, WAITS)
+        self.wait_requests_settled()
+        self.page.run("observer.disconnect(); dispatchEvent(new Event('resize')); click()")
+        for _ in range(2):
+            self.decide("deny")
+        self.page.wait_text(".text", "^1 Not pushed. 1 2 Not pushed.$")
+
+    def test_a_refusal_gives_its_reason_and_keeps_the_question(self):
+        self.start_chat()
+        self.worker.kill()
+        self.assert_field("Count to 500")
+        # nginx refuses the second of these.
+        for size, reason in (100_001, "too long.* 100000 characters"), (1_100_000, r"too long\.$"):
+            self.page.run("document.forms[0].question.style.display = 'none'")  # saves its layout
+            self.submit("x" * size)
+            self.page.wait_text("#notice", reason)
+            self.assertEqual(self.page.run("document.forms[0].question.value.length"), size)
+        self.page.run("document.forms[0].reset(); document.forms[0].question.style.display = ''")
+        for _ in range(10):
+            self.call("ask", "1")
+        self.submit("The eleventh")
+        self.page.wait_text("#notice", "^You have 10 unanswered questions")
+        self.assert_field("The eleventh")
+        self.assert_states(*["Waiting"] * 10)
+        self.page.click("article:last-child button")
+        self.assert_states(*["Waiting"] * 9, "Stopped")
+        self.page.press("Enter")
+        self.page.wait_text("article:last-child h3", "^The eleventh$")
+        self.assert_field("")
+        self.assertEqual(self.page.text("[role=alert]").strip(), "")
+
+    def test_an_open_tab_follows_the_question_of_another(self):
+        self.start_chat()
+        self.page.wait_text("form button", "Ask")
+        first = self.page
+        self.open(self.url)
+        self.shell("headway group pause questions writers")
+        self.submit("2 push")
+        self.assert_states("Waiting")
+        self.page = first
+        self.page.command("Page.bringToFront")
+        self.page.wait_text("h3", "^2 push$")
+        self.shell("headway group resume questions writers")
+        self.assert_states(WAITS)
+        self.decide("allow")
+        self.assert_states("Done")
+        self.assertEqual(self.page.text(".text"), "1 2 Pushed.")
+
+    def test_an_unfinished_answer_hides_no_later_one(self):
+        self.start_chat()
+        self.ask_and_hold(30)
+        self.submit("1 push")
+        self.decide("allow")
+        self.ask_and_hold(20)
+        self.page.load(self.url)
+        self.assert_states("Writing", "Done", "Writing")
+        self.assertEqual(self.page.text("#requests"), "")
+        self.assertEqual(len(self.page.requests("/events")), 2)  # one for each load
+        self.page.click("article:last-child button")
+        self.assert_states("Writing", "Done", "Stopped")
+        self.release()
+        self.page.wait_text(".text", f"^{counted(30)} 1 Pushed. {counted(10)}$")
+
+    @long(also_small=True)
+    def test_answers_can_be_read_and_stopped_after_a_restart_of_the_application(self):
+        self.start_chat()
+        self.ask_and_hold(30)
+        self.ask(2)
+        self.assert_shows("Done", 2)
+        self.ask_and_hold(20)
+        self.app.kill()
+        self.page.wait_text("#outage", "unreachable")
+        self.submit("Kept")
+        self.page.wait_text("#notice", "may not have arrived")
+        self.assert_field("Kept")
+        self.start_app()
+        self.page.wait_text("#outage", "^$")
+        self.page.click("article:last-child button")
+        self.assert_states("Writing", "Done", "Stopped")
+        self.page.load(self.url)
+        self.page.wait_text("h3", "^Count to 30 Count to 20$")
+        self.assert_states("Writing", "Stopped")
+        self.release()
+        self.assert_states("Done", "Stopped")
+        self.assertEqual(self.page.text(".text"), f"{counted(30)} {counted(10)}")
+
+    def test_an_idle_page_says_that_the_server_is_unreachable_until_it_is_back(self):
+        self.start_chat({"PATIENCE_MS = 5000": "PATIENCE_MS = 1000"})
+        self.ask(2)
+        self.assert_shows("Done", 2)
+        self.headwayd.end(signal.SIGKILL)
+        self.page.wait_text("#outage", "unreachable")
+        self.headwayd.start()
+        self.page.wait_text("#outage", "^$")
+        self.nginx.kill()
+        self.page.wait_text("#outage", "unreachable")
+        self.start_nginx()
+        self.page.wait_text("#outage", "^$")
+        self.ask(3)
+        self.assert_shows("Done", 3)
+
+    def test_a_turn_whose_lease_expires_after_its_tool_may_have_run(self):
+        hangs = {
+            "  return run;": "  await setTimeout(1e6);\n  return run;",
+            "    return run\n": "    await asyncio.sleep(1000)\n            return run\n",
+        }
+        self.start_chat(hangs)
+        self.submit("1 push")
+        self.decide("allow")
+        self.page.wait_text(".text", "^1 Pushed.$")
+        self.worker.kill()
+        self.assert_states(INTERRUPTED)
+
+    def test_a_phone_shows_long_words_and_the_request(self):
+        self.start_chat({**LONG_LEASE, "git push": "git push " + "y" * 100})
+        self.page.command(
+            "Emulation.setDeviceMetricsOverride",
+            width=360,
+            height=640,
+            deviceScaleFactor=1,
+            mobile=True,
+        )
+        self.submit(f"1 push {'x' * 2000}")
+        self.assert_states(WAITS)
+        for box in self.find_boxes("article output, fieldset, input, form button"):
+            self.assertTrue(0 <= box["top"] < box["bottom"] <= 640 and box["right"] <= 360, box)
+        is_wide = "element => element.scrollWidth > 360"
+        self.assertFalse(self.page.run(f"[...document.querySelectorAll('*')].some({is_wide})"))
+
+    def test_limits_count_whole_characters(self):
+        self.start_chat()
+        self.worker.kill()
+        self.page.wait_text("form button", "Ask")
+        self.page.load(f"{self.url}api.js")  # a document that does not lay out the questions
+        for question in "😀" * 100_000, "1":
+            self.call("ask", question)
+        questions = [answer["question"] for answer in self.call("list")]
+        self.assertEqual(json.dumps(questions), json.dumps(["😀" * 999 + "…", "1"]))
+
+
+@long
+class NodeTest(Scenarios, PageCase):
+    language = "node"
+
+
+@long
+class PythonTest(Scenarios, PageCase):
+    language = "python3"
+
+
+if __name__ == "__main__":
+    require(chromium.find() or "chromium", "nginx", "npm packages", "module:httpx")
+    harness.main()
