@@ -29,9 +29,10 @@ from gi.repository import Gio, GLib
 def answer(bus, message, is_incoming):
     if not is_incoming or message.get_interface() != "{NOTIFICATIONS}":
         return message
-    print(message.get_member(), flush=True)
+    print(message.get_member(), *list(message.get_body() or [])[:1], flush=True)
     reply = message.new_method_reply()
-    reply.set_body(GLib.Variant("(u)", [1]))
+    is_notify = message.get_member() == "Notify"
+    reply.set_body(GLib.Variant("(u)", [7]) if is_notify else GLib.Variant("(as)", [[]]))
     bus.send_message(reply, 0)
 
 bus = Gio.bus_get_sync(Gio.BusType.SESSION)
@@ -393,13 +394,17 @@ class NotifierTest(AgentCase):
         screen.wait(lambda: screen.lines, "the screen")
         self.environment["DISPLAY"] = f":{screen.lines[0].strip()}"
         self.environment.pop("WAYLAND_DISPLAY", None)
-        self.dunst = self.start("dunst")
-        self.shell(f"gdbus wait --session --timeout {harness.PATIENCE} {NOTIFICATIONS}")
+        self.start_dunst("full")
         self.start_chat({"git push": "push <b> &"})
         self.answer, self.request = self.ask()
         self.environment["BUS"] = self.shell(
             self.example("sha256sum", {"alice@example.com": "ann"}) + 'echo "$BUS"'
         )
+
+    def start_dunst(self, markup):
+        self.write("dunstrc", f"[global]\nmarkup = {markup}\n")
+        self.dunst = self.start("dunst", "-conf", "dunstrc")
+        self.shell(f"gdbus wait --session --timeout {harness.PATIENCE} {NOTIFICATIONS}")
 
     def example(self, part, changes=None):
         return example("sh", part, {"8080": self.port, **(changes or {})}, "agents.md")
@@ -464,12 +469,26 @@ class NotifierTest(AgentCase):
         successor = self.start("/usr/bin/python3", "-c", QUEUED_DAEMON)
         successor.wait(lambda: successor.lines, "its place in the queue")
         self.dunst.kill()
-        self.dunst.wait_exit()
+        successor.wait(lambda: "Notify Chat" in successor.lines, "the open request")
         self.assertEqual(self.decide("ann", "allow", self.request), 200)
-        self.wait_requests(self.answer, 0)
-        self.call("ann", "ask", "1 push")
-        successor.wait(lambda: "Notify" in successor.lines, "the next notification")
-        self.assertEqual(successor.lines, ["queued", "Notify"])
+        successor.wait(lambda: len(successor.lines) > 3, "the end of the request")
+        self.assertEqual(successor.lines[2:], ["Notify Chat", "CloseNotification 7"])
+
+    def test_a_restarted_daemon_without_markup_gets_the_open_requests_as_plain_text(self):
+        ended = self.call("ann", "ask", "2 push")
+        self.start_notifier(is_remote=False)
+        self.wait_shown(2)
+        self.call("ann", "stop", str(ended["id"]))
+        self.wait_shown(1)
+        self.dunst.kill()
+        self.dunst.wait_exit()
+        self.start_dunst("no")
+        self.wait_shown(1)
+        self.assertEqual(self.decide("ann", "allow", self.request), 200)
+        self.wait_shown(0)
+        (history,) = json.loads(self.shell("dunstctl history"))["data"]
+        bodies = [each["body"]["data"] for each in history]
+        self.assertEqual(bodies, ["push <b> & origin count-to-1"])
 
     def test_with_a_token(self):
         self.shell(self.example("token create"))
