@@ -5,9 +5,7 @@
 // Jobs are requested only after a change has shown up there.
 import {
   $,
-  DEPTH_STEPS,
   GERMAN,
-  STRING_OR_SIGN,
   address,
   busPath,
   clone,
@@ -20,6 +18,7 @@ import {
   explain,
   groupPath,
   join,
+  membersOf,
   navigate,
   number,
   preferBus,
@@ -30,6 +29,7 @@ import {
   updates,
   write,
 } from './page.js'
+import {clearRows, isHeld, placeRows} from './rows.js'
 import {
   RUN_GROUP,
   cancelEvent,
@@ -38,11 +38,13 @@ import {
   formatDuration,
   isHeldCommand,
   loadSchedule,
+  openEvent,
   startTimeOf,
 } from './schedule.js'
 
 const PAGE_JOBS = 50
 const PAGE_REQUESTS = 20 // headwayd examines a bounded part of the log, so a response may be empty
+const NAMED_JOBS = 5 // in the outcome of a change
 const TREND_ROUNDS = 120
 const CELL_CHARACTERS = 400
 const STUCK_MS = 10 * 60 * 1000
@@ -91,8 +93,10 @@ Object.assign(GERMAN, {
     'Alle passenden Aufträge von % wiederholen, auf allen Seiten?',
   'Cancel all unfinished jobs of % that match, on every page?':
     'Alle passenden unerledigten Aufträge von % abbrechen, auf allen Seiten?',
-  'Discard all failed jobs of % that match, on every page? This cannot be undone.':
-    'Alle passenden gescheiterten Aufträge von % verwerfen, auf allen Seiten? Das lässt sich nicht rückgängig machen.',
+  'Discard all failed jobs of % that match, % in total? This cannot be undone.':
+    'Alle passenden gescheiterten Aufträge von % verwerfen, insgesamt %? Das lässt sich nicht rückgängig machen.',
+  'at least %': 'mindestens %',
+  '% of %': '% von %',
   'Discard failed jobs? This cannot be undone.':
     'Gescheiterte Aufträge verwerfen? Das lässt sich nicht rückgängig machen.',
   'Remove this from the schedule? This cannot be undone.':
@@ -140,6 +144,8 @@ const OBSTACLES = {
 const RETRIABLE = ['retrying', 'failed']
 const UNFINISHED = ['waiting', 'running', 'retrying']
 const ALL_STATES = [...UNFINISHED, 'failed', 'done', 'cancelled', 'unknown']
+const FINISHED = ['done', 'cancelled']
+const WORST_FIRST = ['failed', 'retrying', 'running', 'waiting', 'unknown', 'cancelled', 'done']
 const NEWEST_FIRST = ['failed', 'done', 'cancelled', 'all']
 
 const tabs = [...$('tabs').children]
@@ -159,20 +165,6 @@ function showBadge(element, [word, tone] = ['', 'good']) {
   element.dataset.tone = tone
 }
 
-// The text of each member of an object, because JSON.parse() would round large numbers.
-function membersOf(object) {
-  const members = {}
-  let [depth, name, start] = [0, null, 0]
-  for (const {0: token, index} of object.matchAll(STRING_OR_SIGN)) {
-    if (depth === 1 && token === ':') start = index + 1
-    else if (depth === 1 && (token === ',' || token === '}'))
-      [members[name], name] = [object.slice(start, index), null]
-    else if (depth === 1 && name === null) name = token.slice(1, -1)
-    depth += DEPTH_STEPS[token] ?? 0
-  }
-  return members
-}
-
 async function fetchJobs(bus, query) {
   const text = await request(`${busPath(bus)}/jobs`, query)
   const page = JSON.parse(text)
@@ -180,6 +172,23 @@ async function fetchJobs(bus, query) {
     page.jobs[index].texts = membersOf(job)
   })
   return page
+}
+
+// Passes the jobs that `query` selects to `take`, page by page. Resolves to whether more are left.
+async function scanJobs(bus, query, take) {
+  let page = {next: 0, more: true}
+  for (let count = 0; page.more && count < PAGE_REQUESTS; count++) {
+    page = await fetchJobs(bus, {...query, after: page.next})
+    take(page.jobs)
+  }
+  return page.more
+}
+
+// Resolves to the jobs of the events `ids`, in `group` or else in every group.
+async function fetchByIds(bus, ids, group) {
+  const jobs = []
+  await scanJobs(bus, {id: ids, ...(group && {group})}, page => jobs.push(...page))
+  return jobs
 }
 
 // --- The card and the charts ---
@@ -284,6 +293,9 @@ function showGroups() {
     const group = groups.find(each => item.dataset.key.endsWith(` ${each.name}`))
     if (item.children.length === 1) item.append($('group-tools').content.cloneNode(true))
     const [, badge, button] = item.children
+    // A held list keeps the row of a deleted group, and pausing would create that group again.
+    button.disabled = !group
+    if (!group) continue
     // That commands wait for their turn is the purpose of their queue.
     const isBusy = group.name === RUN_GROUP && group.blocked === 'max-running'
     showBadge(badge, OBSTACLES[group.paused ? 'paused' : !isBusy && group.blocked])
@@ -291,7 +303,9 @@ function showGroups() {
     button.onclick = () => pauseGroup(report.bus, group.name, !group.paused)
   }
   showAdvice()
-  const [choice, names] = [$('group'), ['', ...groups.map(group => group.name)]]
+  // The filter can name a group that has been deleted.
+  const names = [...new Set(['', ...groups.map(group => group.name), address().group ?? ''])]
+  const choice = $('group')
   choice.hidden = groups.length < 2 && !address().group
   if (choice.length > 0 && `${names}` === `${[...choice.options].map(option => option.value)}`)
     return
@@ -403,7 +417,9 @@ function drawRow(row) {
   )
   showBadge(state.firstChild, stall ? [t('stuck?'), 'warn'] : stateOf(job))
   write(age, formatAge(job.startedAt ?? job.finishedAt ?? publishedAt(job)))
-  showActions(job, ...actions.children, t('Cancel'))
+  const focused = actions.querySelector(':focus')
+  showActions(job, actions.lastChild, actions.firstChild, t('Cancel'))
+  if (focused?.hidden) focusRow(row)
   row.classList.toggle('stuck', Boolean(stall))
   row.dataset.state = job.postponed ? 'postponed' : job.state
 }
@@ -415,25 +431,53 @@ const selection = () =>
     .filter(row => boxOf(row).checked)
     .map(row => row.job)
 
-// A row keeps its element, so that it keeps the focus and stays selected.
-function drawRows(jobs) {
-  const list = $('job-rows')
-  const keys = jobs.map(job => `${job.id} ${job.group}`)
+const keyOf = job => `${job.id} ${job.group}`
+
+function focusRow(row) {
+  const target = row?.querySelector('.open') ?? $('job-topic')
+  target.focus()
+}
+
+// A row keeps its element, so that it keeps the focus and stays selected. A held list also keeps
+// the rows of jobs that have left it, and `departed` has the present state of those.
+function drawRows(jobs, departed = []) {
+  const old = new Map(rows().map(row => [keyOf(row.job), row]))
   const summaries = elideCommonStart(jobs.map(summarizeData))
-  const focused = rows().findIndex(row => row.contains(document.activeElement))
-  for (const row of rows()) if (!keys.includes(row.key)) row.remove()
-  jobs.forEach((job, index) => {
-    if (list.children[index]?.key !== keys[index])
-      list.insertBefore(
-        Object.assign(clone('job-row'), {key: keys[index]}),
-        list.children[index] ?? null,
-      )
-    drawRow(Object.assign(list.children[index], {job, summary: summaries[index]}))
-  })
-  if (focused >= 0 && !list.contains(document.activeElement))
-    ((rows()[focused] ?? rows().at(-1))?.querySelector('.open') ?? $('job-topic')).focus()
+  for (const job of departed)
+    if (old.has(keyOf(job))) drawRow(Object.assign(old.get(keyOf(job)), {job}))
+  const wanted = jobs.map((job, index) =>
+    Object.assign(old.get(keyOf(job)) ?? clone('job-row'), {job, summary: summaries[index]}),
+  )
+  wanted.forEach(drawRow)
+  placeRows($('job-rows'), wanted)
   showTools()
   showAdvice()
+}
+
+// Resolves to the present state of the held rows that are not among `jobs`.
+async function fetchDeparted(bus, jobs) {
+  const keys = jobs.map(keyOf)
+  const departed = rows()
+    .map(row => row.job)
+    .filter(job => !keys.includes(keyOf(job)) && !FINISHED.includes(job.state))
+  if (departed.length === 0 || !isHeld($('job-rows'))) return []
+  const found = await fetchByIds(bus, [...new Set(departed.map(job => job.id))])
+  return departed.map(
+    ({id, group, event, texts}) =>
+      found.find(job => job.id === id && job.group === group) ?? {
+        id,
+        group,
+        event,
+        texts: {event: texts.event},
+        state: 'unknown',
+      },
+  )
+}
+
+function clearLists() {
+  clearRows($('job-rows'))
+  clearRows($('schedule-rows'))
+  showTools()
 }
 
 // A name also stands for the topics below it.
@@ -484,9 +528,10 @@ function loadPage(shown) {
 
 async function loadRows(shown) {
   const page = await loadPage(shown)
+  const departed = page.jobs && (await fetchDeparted(shown.bus, page.jobs))
   if (shown !== view) return
   if (page.entries) drawSchedule(page.entries)
-  else drawRows(page.jobs)
+  else drawRows(page.jobs, departed)
   write(
     $('no-jobs'),
     (page.entries ?? page.jobs).length > 0
@@ -515,18 +560,20 @@ async function refreshRows(counts) {
   const key =
     shown.state === 'scheduled' || rows().some(row => row.job.state === 'running')
       ? performance.now()
-      : ({done: counts.done, cancelled: counts.cancelled}[shown.state] ??
-        JSON.stringify([
-          counts,
+      : JSON.stringify([
+          FINISHED.includes(shown.state) ? counts[shown.state] : counts,
           report.jobs?.groups,
+          groups.map(group => group.name),
           RETRIABLE.includes(shown.state) && Math.floor(performance.now() / RELOAD_MS),
-        ]))
+        ])
   if (shown.isLoading || shown.key === key) return
   Object.assign(shown, {isLoading: true, key})
   try {
     await loadRows(shown)
   } catch (error) {
     shown.key = null
+    // An error without a code is an outage, during which the last rows are still of use.
+    if (shown === view && error.code) clearLists()
     if (shown === view) write($('no-jobs'), explain(error))
   }
   shown.isLoading = false
@@ -538,8 +585,9 @@ function turnTo(wanted) {
   view = {...wanted, patterns: patternsOf(wanted.topic)}
   $('confirm').close()
   if (earlier.includes(wanted.after ?? '')) earlier.length = earlier.indexOf(wanted.after ?? '')
-  drawRows([])
-  drawSchedule([])
+  const hadFocus = $('job-list').querySelector('tbody :focus')
+  clearLists()
+  if (hadFocus) focusRow(null)
   $('schedule').hidden = wanted.state !== 'scheduled'
   $('job-table').hidden = !$('schedule').hidden
   for (const id of ['no-jobs', 'jobs-refusal', 'outcome']) write($(id), '')
@@ -579,7 +627,8 @@ function showJobs() {
   $('to-jobs').hidden = !isOffered
   write($('to-jobs'), report.jobs ? t('Jobs') : t('Scheduled'))
   if (!isShown) return
-  const counts = countTabs(groups.find(each => each.name === group) ?? report.jobs ?? {})
+  const source = group && groups.length > 0 ? groups.find(each => each.name === group) : report.jobs
+  const counts = countTabs(source ?? {})
   if (!Object.hasOwn(counts, state))
     return navigate(
       {
@@ -654,19 +703,27 @@ async function change(steps, describe, refusal = 'jobs-refusal') {
   if (count > 0 || !$(refusal).textContent) write($('outcome'), describe(count))
   if (view) view.key = null
   if (view) await loadRows(view).catch(explain)
-  if (hadFocus.hidden && !$('job').open) $('job-topic').focus()
+  if (hadFocus.hidden && !hadFocus.closest('tr') && !$('job').open) $('job-topic').focus()
 }
 
-const changeSelected = (action, bus, selectors, refusal) =>
+// The outcome names `jobs`, of which headwayd skips those that are in another state by now.
+function describeChange(action, count, jobs) {
+  const ids = jobs.slice(0, NAMED_JOBS).map(job => `#${job.id}`)
+  if (jobs.length > NAMED_JOBS) ids.push('…')
+  const amount = count < jobs.length ? t('% of %', count, jobs.length) : number(count)
+  const text = jobs.length > 0 ? `${amount} (${ids.join(' ')})` : amount
+  return action === 'retry'
+    ? t('Jobs queued again: %', text)
+    : t('Jobs cancelled or discarded: %', text)
+}
+
+const changeSelected = (action, bus, selectors, jobs = [], refusal) =>
   change(
     selectors.map(
       selector => async () =>
         JSON.parse(await request(`${busPath(bus)}/jobs/${action}`, {}, selector)).count,
     ),
-    count =>
-      action === 'retry'
-        ? t('Jobs queued again: %', count)
-        : t('Jobs cancelled or discarded: %', count),
+    count => describeChange(action, count, jobs),
     refusal,
   )
 
@@ -701,7 +758,7 @@ function changeJobs(action, bus, jobs, refusal) {
     selectors.set(key, {group, states, ids: [...(selectors.get(key)?.ids ?? []), id]})
   }
   for (const row of rows()) boxOf(row).checked &&= !jobs.includes(row.job)
-  return changeSelected(action, bus, [...selectors.values()], refusal)
+  return changeSelected(action, bus, [...selectors.values()], jobs, refusal)
 }
 
 function changeListed(action, jobs) {
@@ -709,9 +766,24 @@ function changeListed(action, jobs) {
   askIfDiscarding(action, jobs, () => changeJobs(action, bus, jobs))
 }
 
-function changeMany(action) {
+// Resolves to the number of failed jobs that match, in words. No counter knows their topics.
+async function countFailed({bus, group, patterns}) {
+  if (!patterns) {
+    const all = JSON.parse(await request(`${busPath(bus)}/groups`))
+    return number(
+      all.filter(({name}) => !group || name === group).reduce((sum, {failed}) => sum + failed, 0),
+    )
+  }
+  let count = 0
+  const query = {state: 'failed', topic: patterns, ...(group && {group})}
+  const hasMore = await scanJobs(bus, query, jobs => (count += jobs.length))
+  return hasMore ? t('at least %', count) : number(count)
+}
+
+async function changeMany(action) {
   if (selection().length > 0) return changeListed(action, selection())
-  const {bus, state, group, patterns} = view
+  const shown = view
+  const {bus, state, group, patterns} = shown
   // An older leader of a cluster bus does not know the member `postponed`.
   const selector = {
     states: state === 'all' ? statesFor(action) : [state],
@@ -723,8 +795,13 @@ function changeMany(action) {
     action === 'retry'
       ? t('Retry all jobs of % that match, on every page?', bus)
       : state === 'failed'
-        ? t('Discard all failed jobs of % that match, on every page? This cannot be undone.', bus)
+        ? t(
+            'Discard all failed jobs of % that match, % in total? This cannot be undone.',
+            bus,
+            await countFailed(shown),
+          )
         : t('Cancel all unfinished jobs of % that match, on every page?', bus)
+  if (shown !== view) return
   ask(question, join(group, patterns?.join(' ')), $(`${action}-jobs`).textContent, () => {
     navigate({after: ''}, true)
     changeSelected(action, bus, [selector])
@@ -794,32 +871,77 @@ function drawJob(job, bus) {
   showActions(job, $('retry-job'), $('cancel-job'), t('Cancel job'))
 }
 
+// An event has a job in each group. The buttons show their states, and choose one for the dialog.
+function drawJobGroups(jobs, wanted) {
+  const list = $('job-groups')
+  const old = new Map([...list.children].map(item => [item.group, item]))
+  list.hidden = jobs.length < 2
+  const items = jobs.map(job => {
+    const item = Object.assign(old.get(job.group) ?? clone('job-group'), {group: job.group})
+    const button = item.firstChild
+    write(button.firstChild, job.group ?? '')
+    showBadge(button.lastChild, stateOf(job))
+    button.setAttribute('aria-pressed', job.group === wanted.group)
+    button.onclick = () => {
+      wanted.group = job.group
+      drawOpened(jobs, wanted)
+    }
+    return item
+  })
+  placeRows(list, items)
+}
+
+// Unless a group is chosen, the dialog shows the job that most needs attention.
+function drawOpened(jobs, wanted) {
+  const rank = job => WORST_FIRST.indexOf(job.state)
+  const job =
+    jobs.find(each => each.group === wanted.group) ??
+    jobs.reduce((worst, each) => (rank(each) < rank(worst) ? each : worst))
+  const isFinished = jobs.every(each => FINISHED.includes(each.state))
+  Object.assign(wanted, {group: job.group, state: job.state, isFinished})
+  drawJob(job, wanted.bus)
+  drawJobGroups(jobs, wanted)
+  showAdvice()
+}
+
 // Resolves to whether the dialog is still meant for that job.
 async function loadJob(wanted) {
   const turn = ++wanted.turn
-  const {
-    jobs: [job],
-  } = await fetchJobs(wanted.bus, {id: wanted.id, ...(wanted.group && {group: wanted.group})})
-  if (!job) throw new Error(t('This event is not a job'))
+  const jobs = await fetchByIds(wanted.bus, [wanted.id], wanted.onlyGroup)
+  if (jobs.length === 0)
+    throw Object.assign(new Error(t('This event is not a job')), {code: 'not_found'})
   if (wanted !== opened || turn !== wanted.turn) return false
-  Object.assign(wanted, {group: job.group, state: job.state})
-  drawJob(job, wanted.bus)
-  showAdvice()
+  drawOpened(jobs, wanted)
   return true
 }
 
-// In the address, a job is its id, followed by a dot and its group if that is known.
+function closeJob(error) {
+  navigate({job: ''}, true)
+  write($('jobs-refusal'), explain(error))
+}
+
+// The dialog outlasts an outage, which the header reports, but not its job.
+function reloadJob() {
+  const wanted = opened
+  if (!wanted || !$('job').open) return
+  loadJob(wanted).catch(error =>
+    error.code && wanted === opened ? closeJob(error) : explain(error),
+  )
+}
+
+// In the address, a job is its id, followed by a dot and a group if only that is meant.
 async function showJob() {
   const {bus, job: name} = address()
   if ((opened?.name === name && opened?.bus === bus) || bus !== report.bus) return
-  opened = name && {name, bus, id: parseInt(name), group: name.replace(/^\d*\.?/, ''), turn: 0}
+  const onlyGroup = name?.replace(/^\d*\.?/, '')
+  const group = onlyGroup || address().group
+  opened = name && {name, bus, id: parseInt(name), onlyGroup, group, turn: 0}
   if (!name) return $('job').close()
   for (const each of ['job-refusal', 'jobs-refusal']) write($(each), '')
   try {
     if ((await loadJob(opened)) && !$('job').open) $('job').showModal()
   } catch (error) {
-    navigate({job: ''}, true)
-    write($('jobs-refusal'), explain(error))
+    closeJob(error)
   }
 }
 
@@ -862,8 +984,9 @@ $('group').onchange = () => navigate({group: $('group').value, after: ''})
 $('job-topic').onchange = $('job-topic').onsearch = () =>
   navigate({topic: $('job-topic').value.trim(), after: ''})
 $('previous-jobs').onclick = () => navigate({after: earlier.at(-1)})
-$('retry-jobs').onclick = () => changeMany('retry')
-$('cancel-jobs').onclick = () => changeMany('cancel')
+for (const action of ['retry', 'cancel'])
+  $(`${action}-jobs`).onclick = () =>
+    changeMany(action).catch(error => write($('jobs-refusal'), explain(error)))
 $('retry-job').onclick = () => changeOpened('retry')
 $('cancel-job').onclick = () => changeOpened('cancel')
 $('job').onclose = () => $('job').open || navigate({job: ''}, true)
@@ -872,16 +995,25 @@ $('select-jobs').onchange = () => {
   showTools()
 }
 $('job-rows').onclick = ({target}) => {
-  const {job} = target.closest('tr')
+  const row = target.closest('tr')
+  const {job} = row
+  // A dialog returns the focus to where it was, and a click on a cell has put it nowhere.
+  if (!row.contains(document.activeElement) && getSelection().isCollapsed) focusRow(row)
   if (target.matches('.retry, .cancel')) changeListed(target.className, [job])
   else if (target.closest('td:first-child')) showTools()
   else if (getSelection().isCollapsed || target.matches('.open')) openJob(job.id, job.group)
 }
 $('schedule-rows').onclick = ({target}) => {
-  const {entry} = target.closest('tr')
+  const row = target.closest('tr')
+  const {entry} = row
+  if (!target.matches('button') && !getSelection().isCollapsed) return
+  if (!row.contains(document.activeElement)) focusRow(row)
   if (target.matches('.cancel')) unschedule(entry)
-  else if (entry.job && getSelection().isCollapsed) openJob(entry.job.id, entry.job.group)
+  else if (entry.job) openJob(entry.job.id, entry.job.group)
+  else openEvent(entry)
 }
+for (const id of ['job-rows', 'schedule-rows'])
+  $(id).addEventListener('focuslost', ({detail: successor}) => focusRow(successor))
 for (const [id, other, wanted] of [
   ['to-jobs', 'to-events', 'jobs'],
   ['to-events', 'to-jobs', 'events'],
@@ -893,21 +1025,20 @@ for (const [id, other, wanted] of [
 }
 $('find-job').onsubmit = submission => {
   submission.preventDefault()
-  openJob(Number($('job-id').value.replace('#', '')), address().group)
+  openJob(Number($('job-id').value.replace('#', '')))
 }
 
 updates.addEventListener('round', ({detail: reports}) => {
   showCard(reports)
   extendTrends(reports)
-  // The header says so if headwayd is away.
-  if ($('job').open && opened && !['done', 'cancelled'].includes(opened.state))
-    loadJob(opened).catch(explain)
+  if (!opened?.isFinished) reloadJob()
 })
 
 updates.addEventListener('bus', ({detail}) => {
   if (detail.bus !== report?.bus) {
     ;[hadTrouble, isRefused, view, groups] = [false, false, null, []]
     $('confirm').close()
+    $('scheduled').close()
     if (address().bus !== detail.bus) $('job').close()
     Object.assign($('group'), {value: '', hidden: true})
   }
@@ -923,6 +1054,7 @@ updates.addEventListener('address', () => {
 })
 
 updates.addEventListener('groups', ({detail}) => {
+  if (detail.length < groups.length) reloadJob()
   groups = detail
   showGroups()
   isRefused = groups.length === 0 && report?.jobs?.groups > 0

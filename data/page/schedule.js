@@ -14,9 +14,11 @@ import {
   join,
   matchesPattern,
   request,
+  showEnvelope,
   t,
   write,
 } from './page.js'
+import {placeRows} from './rows.js'
 
 const PAGE_ENTRIES = 50
 const PAGE_REQUESTS = 20
@@ -176,7 +178,7 @@ function drawEntry(row, entry, summary) {
   const [[date, distance], [title, note], [rule, zone], [button]] = [...row.children].map(
     cell => cell.children,
   )
-  write(date, describeDate(entry))
+  write(date.firstChild, describeDate(entry))
   write(distance, describeDistance(entry))
   write(title.firstChild, topicOf(entry))
   write(title.lastChild, summary)
@@ -205,19 +207,17 @@ function drawEntry(row, entry, summary) {
 export function drawSchedule(entries) {
   const list = $('schedule-rows')
   const old = new Map([...list.children].map(row => [keyOf(row.entry), row]))
-  const focused = document.activeElement
   const rows = entries.map(entry => old.get(keyOf(entry)) ?? clone('schedule-row'))
   elideCommonStart(entries.map(summarizeData)).forEach((summary, index) =>
     drawEntry(rows[index], entries[index], summary),
   )
-  if (
-    rows.length === list.children.length &&
-    rows.every((row, index) => row === list.children[index])
-  )
-    return
-  const hadFocus = list.contains(focused)
-  list.replaceChildren(...rows)
-  if (hadFocus) (focused.isConnected ? focused : $('job-topic')).focus()
+  placeRows(list, rows)
+}
+
+export function openEvent(entry) {
+  write($('scheduled-title'), join(topicOf(entry), describeDate(entry)))
+  showEnvelope($('scheduled-event'), entry.text)
+  $('scheduled').showModal()
 }
 
 // Resolves to the number of events that were cancelled.

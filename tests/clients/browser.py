@@ -48,8 +48,11 @@ class Page:
         except AssertionError as error:
             raise AssertionError(f"{error}: {self.text(selector)[-500:]!r}") from None
 
-    def click(self, selector, count=1):
-        """Moves the mouse and looks again, because rows move until the pointer is over them."""
+    def hover(self, selector):
+        """Moves the mouse and looks again, because rows move until the pointer is over them.
+
+        Returns the place of the pointer.
+        """
 
         def point():
             x, y = self.run(
@@ -62,7 +65,10 @@ class Page:
         element = f"document.querySelector({selector!r})"
         self.wait_text(selector, "" if self.run(f"{element} instanceof HTMLInputElement") else ".")
         self.run(f"{element}.{self.SCROLL}")
-        self.click_at(*harness.wait_for(point, f"pointing at {selector}"), count)
+        return harness.wait_for(point, f"pointing at {selector}")
+
+    def click(self, selector, count=1):
+        self.click_at(*self.hover(selector), count)
 
     def tab_to(self, selector):
         harness.wait_for(

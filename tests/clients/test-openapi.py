@@ -530,6 +530,11 @@ class OpenApiTest(harness.Case):
             "/page/page.js",
             "/page/jobs.js",
             "/page/schedule.js",
+            "/page/backlog.js",
+            "/page/events.js",
+            "/page/history.js",
+            "/page/recipes.js",
+            "/page/rows.js",
         ):
             self.call("GET", path)
         self.assertEqual(self.call("GET", "/openapi.json"), DOCUMENT)

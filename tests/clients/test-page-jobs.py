@@ -10,7 +10,6 @@ import json
 import os
 import re
 import time
-import unittest
 
 import chromium
 import harness
@@ -57,7 +56,14 @@ class JobsCase(test_page.PageCase):
         self.work("nack", receipts=self.take(count), retry=False, reason=TRACEBACK)
 
     def wait_jobs(self, *ids):
+        self.look_away()
         self.page.wait_text("#job-rows .open", "^" + " ".join(f"#{id}" for id in ids) + "$")
+
+    def states(self):
+        return "".join(
+            job["state"][0]
+            for job in map(json.loads, self.shell("headway jobs photos --all --json").splitlines())
+        )
 
     def wait_tone(self, tone):
         harness.wait_for(
@@ -67,7 +73,7 @@ class JobsCase(test_page.PageCase):
 
     def take_picture(self, name, *look):
         self.look(*look)
-        self.page.command("Input.dispatchMouseEvent", type="mouseMoved", x=0, y=0)
+        self.look_away()
         time.sleep(1)
         with open(os.path.join(DOCS, "images", f"{name}.png"), "wb") as file:
             file.write(base64.b64decode(self.page.command("Page.captureScreenshot")["data"]))
@@ -213,12 +219,6 @@ class JobsTest(JobsCase):
         )
         self.assertEqual(self.page.text("#job-state, #retry-job, #cancel-job"), "done")
 
-    def states(self):
-        return "".join(
-            job["state"][0]
-            for job in map(json.loads, self.shell("headway jobs photos --all --json").splitlines())
-        )
-
     def test_jobs_are_changed_alone_as_a_selection_and_as_all_that_match(self):
         self.begin(5)
         self.shell("seq 3 | headway pub photos video.new --lines")
@@ -350,6 +350,7 @@ class JobsTest(JobsCase):
         for left in "sweep", "image.new", "report":
             self.page.click("#schedule-rows .cancel")
             self.page.click("#confirmed")
+            self.look_away()
             self.page.wait_text("#schedule-rows tr:first-child .topic", f"^{left}$")
         self.assertEqual(
             (self.states(), len(self.shell("headway scheduled photos --json").splitlines())),
@@ -425,7 +426,8 @@ class JobsTest(JobsCase):
         self.page.press("Enter")
         self.page.tab_to("#confirmed")
         self.page.press("Enter")
-        self.wait_jobs(*range(59, 9, -1))
+        self.page.wait_text("#job-rows .badge", "^cancelled failed")
+        self.page.tab_to("#job-rows tr:nth-child(2) .open")
         self.page.press("Enter")
         self.page.wait_text("#job-title", "#59$")
         self.page.tab_to("#retry-job")
@@ -634,16 +636,6 @@ class SizeTest(JobsCase):
             self.wait_jobs(*range(first, first + 50 * step, step))
             diagnose(f"{state}: {time.monotonic() - began:.2f} s from loading the page")
             self.assertLess(time.monotonic() - began, limit(1))
-
-
-class SourceTest(unittest.TestCase):
-    def test_german_has_every_text_and_no_other(self):
-        script = test_page.read(test_page.PAGE, "jobs.js") + test_page.read(
-            test_page.PAGE, "schedule.js"
-        )
-        shared = test_page.read(test_page.PAGE, "page.js")
-        own, known = (set(re.findall(r"(?m)^  '(.+?)':(?! \[)", text)) for text in (script, shared))
-        self.assertEqual(own, set(re.findall(r"\bt\(\s*'(.+?)'", script)) - known)
 
 
 if __name__ == "__main__":

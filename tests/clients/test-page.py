@@ -70,6 +70,11 @@ class PageCase(BrowserCase):
         if not self.is_firefox:
             self.page.command('Emulation.setEmulatedMedia', features=[{'name': 'prefers-color-scheme', 'value': scheme}])
 
+    def look_away(self):
+        """Moves the pointer off the lists, which hold still under it."""
+        # After a click, Firefox's driver takes the pointer to be at 0, 0, and would skip a move there.
+        self.page.point_at(1, 1)
+
     def act(self, name, *arguments):
         if not os.path.exists(f'{self.folder}/{name}'):
             os.symlink(os.path.join(harness.HERE, 'actor.py'), f'{self.folder}/{name}')
@@ -618,8 +623,8 @@ class HistoryTest(PageCase):
         self.page.wait_text('#buses', 'durable')
         self.page.wait_text('#event-0', '#3000$')
         self.page.click('#older')
-        self.page.wait_text('#reach', '#2601$')
-        self.assertEqual(sum(map(int, re.findall(r'× (\d+)', self.page.text('#rows')))), 400)
+        self.page.wait_text('#reach', '#2600$')
+        self.assertEqual(sum(map(int, re.findall(r'× (\d+)', self.page.text('#rows')))), 401)
         local = time.strftime('%F %T', time.localtime(middle)) + f'{middle % 1 + 0.005:.3f}'[1:]
         for target, found in (('#700', 700), (local, 1501), ('1h', 1), ('2999', 2999)):
             self.page.click('#target')
@@ -684,10 +689,10 @@ class Words(html.parser.HTMLParser):
 
 class SourceTest(unittest.TestCase):
     def test_german_has_every_text_and_no_other(self):
-        script, words = read(PAGE, 'page.js'), Words()
+        script, words = ''.join(read(PAGE, name) for name in os.listdir(PAGE) if name.endswith('.js')), Words()
         words.feed(read(PAGE, 'index.html'))
-        self.assertEqual({text for _, text in re.findall(r'''(?m)^  (['"])(.+?)\1:''', script)},
-                         words.found | {text for _, text in re.findall(r'''\bt\((['"])(.+?)\1''', script)})
+        self.assertEqual({text for _, text in re.findall(r'''(?m)^  (['"])(.+?)\1:(?! \[)''', script)},
+                         words.found | {text for _, text in re.findall(r'''\bt\(\s*(['"])(.+?)\1''', script)})
 
 
 if __name__ == '__main__':

@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: LGPL-2.1-or-later
+// The events that the page keeps, and how rapid runs of them are folded into rows.
+import {t} from './page.js'
+
+export const KEPT_EVENTS = 5000
+export const KEPT_CHARACTERS = 32e6
+export const QUIET_EVENTS = 200 // kept in addition, when a flood pushes them out
+const RUN_GAP_MS = 500 // at most, between two events of a run
+const RUN_EVENTS = 10 // at least, in a run that is folded
+
+export function entryOf(bus, {id, type, topic = type, principal = 'system', retain, _meta}, text) {
+  // A publisher may put anything into _meta.
+  const time = Number.isFinite(_meta?.serverTimestamp) ? _meta.serverTimestamp : Date.now()
+  return {
+    bus,
+    id,
+    type,
+    topic,
+    principal,
+    retain,
+    text,
+    time,
+    runKey: `${topic} ${retain} ${principal}`,
+  }
+}
+
+// Counts `entry` in its run, which can be longer than a backlog. `runs` has the latest of each
+// principal and topic. The entries may come oldest first or newest first.
+export function joinRun(runs, entry) {
+  const latest = runs.get(entry.runKey)
+  entry.run = Math.abs(entry.time - latest?.time) <= RUN_GAP_MS ? latest : {count: 0}
+  entry.run.count++
+  entry.run.time = entry.time
+  if (runs.size > KEPT_EVENTS) runs.clear()
+  runs.set(entry.runKey, entry.run)
+  return entry
+}
+
+export const isInRapidRun = entry => entry.run?.count >= RUN_EVENTS
+export const countCharacters = entries => entries.reduce((sum, {text}) => sum + text.length, 0)
+
+// A Backlog keeps the newest entries. An entry is an event, or a note of the page, which has a tone.
+export class Backlog {
+  entries = []
+  characters = 0
+  quiet = [] // older entries that belong to no folded run
+  leftOut = null // the newest older event that does
+  ceiling = null // events with a higher id have not been looked at; null: the stream brings them
+
+  // Events with an id below `floor` have not been looked at. 0: there are none; null: not known yet.
+  constructor(floor = null) {
+    this.floor = floor
+  }
+
+  get isOverfull() {
+    return this.entries.length > KEPT_EVENTS || this.characters > KEPT_CHARACTERS
+  }
+
+  add(entry) {
+    this.entries.push(entry)
+    this.characters += entry.text.length
+    while (this.isOverfull) {
+      const dropped = this.entries.shift()
+      this.characters -= dropped.text.length
+      if (dropped.id) this.floor = dropped.id + 1
+      if (isInRapidRun(dropped)) this.leftOut = dropped
+      else this.keepQuiet([...this.quiet, dropped])
+    }
+  }
+
+  keepQuiet(entries) {
+    this.quiet = entries.slice(-QUIET_EVENTS)
+    while (countCharacters(this.quiet) > KEPT_CHARACTERS / 4) this.quiet.shift()
+  }
+
+  // Adds those of the quiet events `older` that precede all that this backlog has looked at.
+  prependQuiet(older, leftOut) {
+    const floor = Math.min(this.floor, this.quiet.find(({id}) => id)?.id ?? Infinity)
+    this.keepQuiet([...older.filter(({id}) => id < floor), ...this.quiet])
+    this.leftOut ??= leftOut
+  }
+
+  // The newest entries make room.
+  prepend(older) {
+    this.entries = [...older.entries, ...this.entries]
+    this.characters += older.characters
+    this.floor = older.floor
+    this.quiet = this.quiet.filter(({id}) => !(id >= older.entries[0]?.id))
+    while (this.isOverfull) {
+      const dropped = this.entries.pop()
+      this.characters -= dropped.text.length
+      if (dropped.id) this.ceiling = dropped.id - 1
+    }
+  }
+
+  filter(test) {
+    const copy = Object.assign(new Backlog(this.floor), {
+      quiet: this.quiet.filter(test),
+      leftOut: this.leftOut,
+    })
+    for (const entry of this.entries.filter(test)) copy.add(entry)
+    return copy
+  }
+
+  // The rows, newest first. Each is an array of one entry, or of a run of one principal and topic.
+  // A run whose newest entry is in the set `unfolded` has a row for each entry.
+  toRows(unfolded) {
+    const rows = this.quiet.map(entry => [entry])
+    if (rows.length > 0 && this.leftOut)
+      rows.push([
+        {time: this.leftOut.time, text: t('Below this row, rapid runs are left out'), tone: 'good'},
+      ])
+    const sections = splitSections(this.entries)
+    return [...rows, ...sections.flatMap(section => foldSection(section, unfolded))].reverse()
+  }
+}
+
+// Splits the entries before each one that continues no run. Floods that interleave thus share a
+// section.
+function splitSections(entries) {
+  const [sections, times] = [[], new Map()]
+  for (const entry of entries) {
+    if (entry.tone || !(entry.time - times.get(entry.runKey) <= RUN_GAP_MS)) sections.push([])
+    sections.at(-1).push(entry)
+    times.set(entry.runKey, entry.time)
+  }
+  return sections
+}
+
+// Runs that overlap are sorted by name, or their rows would swap places with each event.
+function compareRuns(a, b) {
+  if (a[0].id > b.at(-1).id || b[0].id > a.at(-1).id) return a[0].id - b[0].id
+  return a[0].runKey.localeCompare(b[0].runKey)
+}
+
+function foldSection(entries, unfolded) {
+  const runs = new Map()
+  for (const entry of entries) {
+    if (!runs.has(entry.runKey)) runs.set(entry.runKey, [])
+    runs.get(entry.runKey).push(entry)
+  }
+  const isFolded = run => run.length >= RUN_EVENTS && !unfolded?.has(run.at(-1))
+  return [
+    ...entries.filter(entry => !isFolded(runs.get(entry.runKey))).map(entry => [entry]),
+    ...[...runs.values()].filter(isFolded).sort(compareRuns),
+  ]
+}

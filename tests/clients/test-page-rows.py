@@ -1,0 +1,186 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""The live page in Chromium: a click acts on the row that the user saw, and rows tell the truth."""
+import importlib
+import json
+
+import chromium
+import harness
+from support import require
+
+test_jobs = importlib.import_module("test-page-jobs")
+
+
+class RowsCase(test_jobs.JobsCase):
+    def wait_focus(self, text):
+        row = 'document.activeElement.closest("tr")?.innerText ?? ""'
+        harness.wait_for(lambda: text in self.page.run(row), f"the focus in the row of {text}")
+
+
+class HoldTest(RowsCase):
+    def test_cancel_acts_on_the_job_under_the_pointer(self):
+        self.begin(12)
+        self.open_page()
+        self.wait_jobs(*range(1, 13))
+        place = self.page.hover("#job-rows tr:nth-child(4) .cancel")
+        self.work("ack", receipts=self.take(1))
+        # A reason makes the row taller, and the first failure adds a card above the list.
+        self.work("nack", receipts=self.take(2), retry=False, reason="no")
+        self.page.wait_text("#trouble", "2 failed")
+        self.page.wait_text("#job-rows .badge", "^done failed failed waiting")
+        self.page.click_at(*place, 1)
+        self.page.wait_text("#outcome", r"discarded: 1 \(#4\)$")
+        self.assertEqual(self.states(), "dffc" + "w" * 8)
+        self.wait_jobs(*range(5, 13))
+
+    def test_a_button_that_appears_does_not_take_the_place_of_another(self):
+        self.begin(2)
+        self.open_page()
+        place = self.page.hover("#job-rows .cancel")
+        self.work("nack", receipts=self.take(1), delayMs=600_000)
+        self.page.wait_text("#job-rows .badge", "^retrying waiting$")
+        self.page.click_at(*place, 1)
+        self.page.wait_text("#job-rows .badge", "^cancelled waiting$")
+
+    def test_rows_hold_still_under_the_focus(self):
+        self.begin(3)
+        self.open_page()
+        self.wait_jobs(1, 2, 3)
+        self.page.tab_to("#job-rows .cancel")
+        self.take(1)
+        self.page.wait_text("#job-rows .badge", "^running waiting waiting$")
+        self.page.press("Enter")
+        self.page.wait_text("#outcome", r"\(#1\)$")
+        self.page.wait_text("#job-rows .badge", "^cancelling waiting waiting$")
+        self.wait_focus("#1")
+        self.page.run('document.getElementById("job-topic").focus()')
+        self.wait_jobs(2, 3)
+
+    def test_the_schedule_holds_still(self):
+        self.shell("for n in 1 2 3; do headway pub news tea$n 1 --in=${n}h --key=k$n; done")
+        self.open_page()
+        self.page.click("#to-jobs")
+        place = self.page.hover("#schedule-rows tr:nth-child(2) .cancel")
+        self.call("news/scheduled?key=k1", "DELETE")
+        self.page.wait_text("#tabs", "Scheduled 2")
+        self.page.wait_text("#schedule-rows .departed", "tea1")
+        self.page.click_at(*place, 1)
+        self.page.wait_text("#question-filter", "^tea2")
+
+    def test_the_groups_hold_still(self):
+        self.shell("headway create photos --queue")
+        self.shell("for name in a b c; do headway group create photos $name; done")
+        self.open_page()
+        place = self.page.hover("#groups li:nth-child(3) .switch")
+        self.call("photos/groups/a", "DELETE")
+        self.page.wait_text("#groups .departed b", "^a$")
+        self.page.click_at(*place, 1)
+        self.look_away()
+        self.page.wait_text("#groups", r"(?s)^b\s.*Pause group\s+c\s.*Resume group$")
+
+
+class TruthTest(RowsCase):
+    def test_a_job_that_is_opened_by_its_id_shows_every_group(self):
+        self.begin(1)
+        self.shell("headway group create photos faces")
+        (job,) = self.call("photos/groups/faces/take")["jobs"]
+        self.call("photos/groups/faces/ack", receipts=[job["receipt"]])
+        self.fail_jobs(1)
+        self.open_page()
+        self.page.click("#job-id")
+        self.page.type("1")
+        self.page.press("Enter")
+        self.page.wait_text("#job-state", "^failed$")
+        self.page.wait_text("#job-groups", r"^faces\s+done\s+thumbnails\s+failed$")
+        self.assert_accessible()
+        for item, state in (1, "done"), (2, "failed"):
+            self.page.click(f"#job-groups li:nth-child({item}) button")
+            self.page.wait_text("#job-state", f"^{state}$")
+        self.page.click("#retry-job")
+        self.page.wait_text("#job-groups", r"^faces\s+done\s+thumbnails\s+waiting$")
+
+    def test_the_jobs_of_a_deleted_group_go(self):
+        self.begin(2)
+        self.shell("headway group create photos faces; headway group create photos zoom")
+        self.open_page()
+        self.page.click("#groups [title^=thumbnails]")
+        self.wait_jobs(1, 2)
+        self.page.click("#job-rows .open")
+        self.page.wait_text("#job-title", "#1$")
+        self.call("photos/groups/thumbnails", "DELETE")
+        self.page.wait_text("#job, #job-rows", "^$")
+        self.page.wait_text("#tabs", "Waiting 0")
+        self.assertEqual(self.page.run('document.getElementById("group").value'), "thumbnails")
+
+    def test_a_scheduled_event_opens_with_all_its_data(self):
+        data = {"text": "long " * 200, "big": 12345678901234567890}
+        self.shell("headway pub news tea --in=1h", json.dumps(data))
+        self.open_page()
+        self.page.click("#to-jobs")
+        self.page.click("#schedule-rows .topic")
+        self.page.wait_text("#scheduled-title", "^tea")
+        self.assertEqual(json.loads(self.page.text("#scheduled-event"))["event"]["data"], data)
+        self.assert_accessible()
+        self.page.press("Escape")
+        self.wait_focus("tea")
+
+    def test_the_notice_of_an_outage_ends_with_it(self):
+        self.begin(1)
+        self.open_page()
+        self.wait_jobs(1)
+        for button, later in (".open", "^$"), (".cancel", "^Check whether your last change"):
+            self.headwayd.end()
+            self.page.wait_text("#connection", "unreachable")
+            self.page.click(f"#job-rows {button}")
+            self.page.wait_text("#jobs-refusal", "unreachable")
+            self.headwayd.start()
+            self.page.wait_text("#jobs-refusal", later)
+            self.wait_jobs(1)
+
+    def test_discard_all_says_how_many(self):
+        self.begin(60)
+        self.shell("seq 55 | headway pub photos video.new --lines")
+        self.fail_jobs(115)
+        self.open_page()
+        for topic, count in ("", 115), ("video", 55):
+            self.page.click("#job-topic")
+            self.page.type(topic)
+            self.page.press("Enter")
+            self.page.click("#cancel-jobs")
+            self.page.wait_text("#question", f", {count} in total")
+            self.page.click("#confirm [autofocus]")
+
+    def test_the_focus_returns_from_a_dialog_to_its_row(self):
+        self.begin(3)
+        self.open_page()
+        self.page.click("#job-rows tr:nth-child(2) .topic")
+        self.page.wait_text("#job-title", "#2$")
+        self.page.click("#job [autofocus]")
+        self.wait_focus("#2")
+        # Only the focus of somebody who uses the keyboard holds the list.
+        self.take(1)
+        self.wait_jobs(2, 3)
+        self.page.press("Enter")
+        self.page.wait_text("#job-title", "#2$")
+        self.page.tab_to("#cancel-job")
+        self.page.press("Enter")
+        self.page.wait_text("#job-state", "cancelled")
+        self.page.press("Escape")
+        self.wait_focus("#2")
+
+    def test_the_cards_come_first_on_a_phone(self):
+        self.begin(1)
+        self.fail_jobs(1)
+        self.open_page()
+        self.look("light", 360, 740)
+        self.wait_jobs(1)
+        card, jobs = (
+            self.page.run(f'document.getElementById("{id}").getBoundingClientRect().top')
+            for id in ("trouble", "jobs")
+        )
+        self.assertTrue(0 < card < jobs, (card, jobs))
+
+
+if __name__ == "__main__":
+    require(chromium.find() or "chromium", "npm packages")
+    harness.main()
