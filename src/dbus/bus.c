@@ -16,6 +16,7 @@
 #include "dbus/subscription-view.h"
 #include "dbus/subscription.h"
 #include "dbus/watches.h"
+#include "engine/guards.h"
 #include "engine/requests.h"
 
 #include <string.h>
@@ -62,7 +63,7 @@ handle_open_publisher (HwDBusCall *call)
 /* For a bus that does not exist yet (decision 91). Returns: (transfer none) (nullable): NULL once
  * @call is refused. */
 static HwBus *
-await_bus (HwDBusCall *call)
+await_bus (HwDBusCall *call, HwRight right)
 {
   g_autofree char *name = hw_dbus_path_to_bus (g_dbus_message_get_path (call->message));
   GError *error = NULL;
@@ -73,7 +74,8 @@ await_bus (HwDBusCall *call)
       hw_dbus_call_reject_path (call);
       return NULL;
     }
-  bus = hw_engine_await (call->door->engine, &call->peer->caller, name, hw_clock_now (), &error);
+  bus =
+    hw_engine_await (call->door->engine, &call->peer->caller, name, right, hw_clock_now (), &error);
   if (bus == NULL)
     hw_dbus_call_fail (call, error);
   return bus;
@@ -86,7 +88,7 @@ handle_subscribe (HwDBusCall *call)
 
   if (call->object != NULL)
     hw_dbus_subscribe (call, get_self (call)->bus, get_self (call)->gates);
-  else if ((bus = await_bus (call)) != NULL)
+  else if ((bus = await_bus (call, HW_RIGHT_SUBSCRIBE)) != NULL)
     hw_dbus_subscribe (call, bus, NULL);
 }
 
@@ -96,6 +98,9 @@ handle_register_handler (HwDBusCall *call)
   g_autoptr (GVariant) options = g_variant_get_child_value (call->arguments, 2);
   g_autofree char *name = hw_dbus_path_to_bus (g_dbus_message_get_path (call->message));
   gboolean awaits = FALSE;
+  const char *phase;
+  gboolean is_pre = g_variant_lookup (options, "phase", "&s", &phase) &&
+                    g_str_equal (phase, hw_phase_names[HW_PHASE_PRE]);
   HwBus *bus;
 
   g_variant_lookup (options, "await", "b", &awaits);
@@ -103,7 +108,7 @@ handle_register_handler (HwDBusCall *call)
     hw_dbus_register_handler (call, get_self (call)->bus);
   else if (!awaits || g_strcmp0 (name, HW_RESERVED_BUS) == 0)
     hw_dbus_call_reject_path (call);
-  else if ((bus = await_bus (call)) != NULL)
+  else if ((bus = await_bus (call, is_pre ? HW_RIGHT_DECIDE : HW_RIGHT_SUBSCRIBE)) != NULL)
     hw_dbus_register_handler (call, bus);
 }
 
@@ -147,12 +152,19 @@ handle_list_subscriptions_from (HwDBusCall *call)
   list_subscriptions (call, from);
 }
 
+/* A bus that does not exist can have guards, and handlers that wait for it. */
 static void
 handle_list_handlers (HwDBusCall *call)
 {
-  hw_dbus_call_return (call,
-                       g_variant_new ("(@aa{sv})",
-                                      hw_dbus_list_handlers (call->door, get_self (call)->bus)));
+  g_autofree char *name = hw_dbus_path_to_bus (g_dbus_message_get_path (call->message));
+  HwEngine *engine = call->door->engine;
+  HwBus *bus = name != NULL ? hw_guards_find_bus (engine, name) : NULL;
+  const GPtrArray *handlers = hw_dispatcher_get_handlers (engine->dispatcher, bus);
+
+  if (call->object == NULL && (handlers == NULL || handlers->len == 0))
+    hw_dbus_call_reject_path (call);
+  else
+    hw_dbus_call_return (call, g_variant_new ("(@aa{sv})", hw_dbus_list_handlers (handlers)));
 }
 
 static void
@@ -320,7 +332,7 @@ static const HwDBusMethod methods[] = {
   { "Monitor", handle_monitor, 4096, TRUE },
   { "ListSubscriptions", handle_list_subscriptions, 0, TRUE },
   { "ListSubscriptionsFrom", handle_list_subscriptions_from, 0, TRUE },
-  { "ListHandlers", handle_list_handlers, 0, TRUE },
+  { "ListHandlers", handle_list_handlers, 0, TRUE, TRUE },
   { "OpenGate", handle_open_gate, 0, TRUE },
   { "RetireGate", handle_retire_gate, 0, TRUE },
   { "SwapGates", handle_swap_gates, 0, TRUE },

@@ -81,8 +81,8 @@ struct _HwEngine
    * function itself may be NULL. */
   HwStanding *(*find_token) (gpointer tokens, const char *name, gboolean is_declared);
   gpointer tokens; /* borrowed */
-  /* Saves the record of a required handler, or deletes it if @record is NULL. An engine with a
-   * store needs this function to support required handlers. */
+  /* Saves the record of a guard, or deletes it if @record is NULL. An engine without a store may
+   * leave this function NULL. */
   void (*save_handler) (
     const char *key, GVariant *record, HwStoreDone done, gpointer done_data, gpointer save_data);
   gpointer save_data; /* borrowed */
@@ -92,7 +92,7 @@ struct _HwEngine
   HwNameClashes name_clashes;
   HwStore *store;         /* owned, nullable */
   HwHolders *holders;     /* owned */
-  GHashTable *required;   /* owned: see required.c */
+  GHashTable *guards;     /* owned: see guards.c */
   HwRateLimiter *limiter; /* owned */
   HwPieces *pieces;       /* owned GRcBox: of all logs */
   GHashTable *entries;    /* name (owned by the bus) → HwBusEntry (owned): all buses */

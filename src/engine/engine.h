@@ -54,8 +54,8 @@ guint hw_engine_count_scheduled (HwEngine *self, const HwStanding *token);
 int hw_engine_find_unused_token (HwEngine *self, GPtrArray *tokens);
 /* Whether handlers of phase `pre` may have to decide about events of @bus. */
 gboolean hw_engine_has_pre (HwEngine *self, HwBus *bus);
-/* FALSE with UNAVAILABLE if a required handler of @batch is absent. Events that headwayd publishes
- * for others have nobody to hear of a denial, so they stay where they are until it returns. */
+/* FALSE with BUSY if a guard of @batch is absent or suspended. Events that headwayd publishes for
+ * others have nobody to hear of a denial, so they stay where they are until it returns. */
 gboolean hw_engine_check_handlers (HwEngine *self,
                                    HwBus *bus,
                                    const HwBatch *batch,

@@ -39,6 +39,14 @@ hw_holders_find (const HwHolders *self, guint number)
 }
 
 static void
+leave_place (HwHolder *holder)
+{
+  if (holder->place != NULL && holder->claim.ledger->total == 1)
+    g_hash_table_remove (holder->holders->ledgers, holder->place);
+  hw_claim_clear (&holder->claim);
+}
+
+static void
 holder_free (gpointer data)
 {
   HwHolder *holder = data;
@@ -49,9 +57,7 @@ holder_free (gpointer data)
   /* Numbers repeat once their counter has wrapped around. */
   if (hw_holders_find (holder->holders, holder->number) == holder->object)
     g_hash_table_remove (holder->holders->numbered, GUINT_TO_POINTER (holder->number));
-  if (holder->place != NULL && holder->claim.ledger->total == 1)
-    g_hash_table_remove (holder->holders->ledgers, holder->place);
-  hw_claim_clear (&holder->claim);
+  leave_place (holder);
   hw_ledger_add (holder->holders->filters, holder->account, -(gssize) holder->filter_charge);
   hw_holders_unref (holder->holders);
   g_clear_pointer (&holder->standing, hw_standing_unref);
@@ -162,6 +168,18 @@ has_right (const HwRights *rights, const HwHolder *holder)
   info = hw_handler_get_info (holder->object);
   return may (rights, holder, info.phase == HW_PHASE_PRE ? HW_VERB_MANAGE : HW_VERB_SUBSCRIBE,
               info.bus->log, info.patterns);
+}
+
+void
+hw_holders_move (gpointer guard, const HwRights *rights, HwInstant now)
+{
+  HwHolder *holder = g_object_get_data (guard, HOLDER_KEY);
+  HwHandlerInfo info = hw_handler_get_info (guard);
+
+  leave_place (holder);
+  claim_place (holder, info.bus, info.program);
+  if (!has_right (rights, holder))
+    hw_handler_revoke (guard, now);
 }
 
 void

@@ -51,6 +51,8 @@ void hw_holders_blame (const HwHolders *self,
 /* Ends the subscriptions and handlers that their holders could not make now. @holders: `all`, or
  * those of one standing. */
 void hw_holders_review (const GQueue *holders, const HwRights *rights, HwInstant now);
+/* Notes that @guard is on another bus now, and revokes it if its holder could not make it there. */
+void hw_holders_move (gpointer guard, const HwRights *rights, HwInstant now);
 /* Ends @object at once, and drops all that waits there. */
 void hw_holders_end (gpointer object, HwClosedReason reason, HwInstant now);
 

@@ -18,6 +18,7 @@ void hw_engine_seek (HwEngine *self, const char *name);
 
 /**
  * hw_engine_await:
+ * @right: the one that @caller needs for what it is going to do with the bus
  *
  * A bus for hw_engine_subscribe() and hw_engine_register() only: the open one, or the one that
  * somebody will make. Until then it is a list of readers and handlers, which goes with the last of
@@ -26,8 +27,12 @@ void hw_engine_seek (HwEngine *self, const char *name);
  * Returns: (transfer none) (nullable): NULL with INVALID_NAME, NOT_AUTHORIZED, UNAVAILABLE, or
  * CLOSED while an old bus of that name drains.
  */
-HwBus *hw_engine_await (
-  HwEngine *self, const HwCaller *caller, const char *name, HwInstant now, GError **error);
+HwBus *hw_engine_await (HwEngine *self,
+                        const HwCaller *caller,
+                        const char *name,
+                        HwRight right,
+                        HwInstant now,
+                        GError **error);
 
 /* @bus: (nullable) (transfer none): NULL with @error. Called exactly once, maybe before
  * hw_engine_create() returns. */

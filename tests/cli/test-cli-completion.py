@@ -30,6 +30,8 @@ CASES = [
     ("headway group list ne", "news"),
     ("headway work news th", "thumbnails"),
     ("headway group retry news th", "thumbnails"),
+    ("headway handle news --rew", "--rewrite"),
+    ("headway handle news --rem", "--remove="),
     ("headway outp", "output"),
     ("headway output ne", "news"),
     ("headway run --eac", "--each"),

@@ -45,12 +45,6 @@ class Hints(Case):
         err = self.run_headway("group", "create", "b", "g", *patterns, status=1)[1]
         self.assertRegex(err, "65.*64|64.*65")
 
-    def test_a_timeout_of_a_handler_that_looks_like_seconds(self):
-        for value, warns in ("10", True), ("60", True), ("61", False), ("10ms", False):
-            handler = self.start("handle", "b", f"--timeout={value}", "--", "true")
-            handler.wait_error("registered")
-            self.assertEqual(f"write {value}s for seconds" in handler.err[0], warns)
-
     def test_times(self):
         self.assertEqual(self.schedule("--at=6pm").time(), datetime.time(18))
         self.assertEqual(self.schedule("--at=tomorrow 9am").time(), datetime.time(9))

@@ -51,7 +51,8 @@ def hang(bus, name, pattern):
     from gi.repository import Gio, GLib
 
     connection = Gio.bus_get_sync(Gio.BusType.SESSION)
-    options = {'name': GLib.Variant('s', name), 'phase': GLib.Variant('s', 'pre'), 'timeout-ms': GLib.Variant('u', 50)}
+    options = {'name': GLib.Variant('s', name), 'phase': GLib.Variant('s', 'pre'), 'timeout-ms': GLib.Variant('u', 50),
+               'on-error': GLib.Variant('s', 'continue')}
     connection.call_sync('org.headway.Headway1', f'/org/headway/Headway1/bus/{bus}', 'org.headway.Headway1.Bus', 'RegisterHandler',
                          GLib.Variant('(asoa{sv})', ([pattern], '/handler', options)), None, Gio.DBusCallFlags.NONE, -1)
     os.kill(os.getpid(), signal.SIGSTOP)

@@ -11,10 +11,11 @@ import tempfile
 
 sys.dont_write_bytecode = True
 import harness  # noqa: E402
+from shell_case import blocks  # noqa: E402
 
 DOCS = os.path.join(harness.HERE, '..', '..', 'docs')
 PROGRAM = re.compile(r'^<!-- run (\S+) (\S+) -->\n```\w+\n(.*?)^```$', re.MULTILINE | re.DOTALL)
-SUFFIXES = {'sh': '.sh', 'cc': '.c'}
+SUFFIXES = {'sh': '.sh', 'cc': '.c', sys.executable: ''}
 
 
 def read_page(name='handlers.md'):
@@ -26,6 +27,7 @@ class Handlers(harness.Case):
     def command(self, name):
         """Writes the program into a folder of its own, and returns how to run it there."""
         interpreter, text = {'c-handler': ('cc', read_page('examples/c-handler.c')),
+                             'guard.py': (sys.executable, blocks('docs/handlers.md', 'Change or deny events')[0]),
                              **{word: program for word, *program in PROGRAM.findall(read_page())}}[name]
         self.folder = tempfile.mkdtemp(prefix='headway-docs-')
         self.addCleanup(shutil.rmtree, self.folder)
@@ -46,44 +48,53 @@ class Handlers(harness.Case):
     def run_handler(self, name, settings=''):
         daemon = self.daemon(settings)
         daemon.bus('news')
+        daemon.bus('orders')
         program = self.start_handler(daemon, name)
         program.wait(lambda: 'registered' in ''.join(program.lines + program.errors), 'the registration')
         return daemon, program
 
-    def test_required_handler(self):
-        daemon, _ = self.run_handler('required-handler')
+    def test_the_shell_guard_accepts_only_positive_amounts(self):
+        daemon, _ = self.run_handler('shell-guard')
+        self.assertEqual(daemon.publish('orders', 'new', {'amount': 3}), 1)
+        for data in {'amount': 0}, {'amount': -1}, {'amount': '7'}, {'amount': [1]}, {'amount': None}, {}, 'abc', [], 7, None:
+            with self.assertRaises(harness.Refused, msg=data) as refused:
+                daemon.publish('orders', 'new', data)
+            self.assertEqual(refused.exception.word, 'Denied')
+        self.assertEqual(self.logged(daemon), [{'amount': 3}])
+
+    def test_the_shell_guard_stays_until_it_is_removed(self):
+        daemon, program = self.run_handler('shell-guard')
         daemon.restart()
         self.assertRaises(harness.Refused, daemon.publish, 'orders', 'new', {})
-        self.assertEqual(daemon.publish('orders', 'new', {'amount': 1}), 1)
+        program.process.terminate()
+        self.assertEqual(program.wait_exit(), 0)
+        self.assertEqual(self.start_handler(daemon, 'remove-guard').wait_exit(), 0)
+        self.assertEqual(daemon.publish('orders', 'new', {}), 1)
 
-    def judge_interceptor(self, name):
-        daemon, program = self.run_handler(name)
-        self.assertEqual(daemon.publish('news', 'weather.wind', {'knots': 17.5}), 1)
-        for data, reason in (({'knots': 100}, '100 knots is no weather'), ({}, 'where are the knots?')):
-            with self.assertRaises(harness.Refused) as refused:
-                daemon.publish('news', 'weather.wind', data)
-            self.assertEqual(refused.exception.word, 'Denied')
-            self.assertIn(reason, str(refused.exception))
-        # Whatever is no number below 100 fails closed, and what comes next is decided as before.
-        for text in ('{"knots":1e30}', '{"knots":1e400}', '{"knots":"abc"}', '{"knots":"7"}', '{"knots":{}}', '{"knots":[1]}', '{"knots":true}',
-                     '{"knots":null}', '"abc"', '[]', '7', 'null'):
-            with self.assertRaises(harness.Refused, msg=text) as refused:
-                self.publish_text(daemon, text)
-            self.assertEqual(refused.exception.word, 'Denied')
-        try:
-            self.publish_text(daemon, '{"knots":-1e400}')
-            passed = 1
-        except harness.Refused as refused:
-            self.assertEqual(refused.word, 'Denied')
-            passed = 0
-        self.assertEqual(daemon.publish('news', 'other', {'knots': 100}), 2 + passed)
-        events = daemon.call(daemon.path('news'), f'{harness.NAME}.Bus', 'Fetch', '(tua{sv})', 0, 10, {})[0]
-        self.assertEqual([json.loads(event[5]) for event in events], [{'knots': 17}, *([{'knots': -1.7976931348623157e308}] * passed), {'knots': 100}])
-        return program
+    def test_a_guard_checks_the_result_of_a_rewrite(self):
+        daemon, _ = self.run_handler('shell-guard')
+        self.start_handler(daemon, 'shell-rewrite').wait_error('registered')
+        daemon.publish('orders', 'new', {'amount': 2.5})
+        self.assertRaises(harness.Refused, daemon.publish, 'orders', 'new', {'amount': 0.5})
+        self.assertEqual(self.logged(daemon), [{'amount': 2}])
+
+    def test_the_library_changes_an_event(self):
+        daemon = self.daemon()
+        daemon.bus('news')
+        self.start_handler(daemon, 'guard.py')
+        harness.wait_for(lambda: daemon.call(daemon.path('news'), f'{harness.NAME}.Bus', 'ListHandlers')[0], 'the registration')
+        daemon.publish('news', 'weather.wind', {'knots': 17.5})
+        self.assertEqual(self.logged(daemon, 'news'), [{'knots': 17}])
+
+    def test_the_post_handler_prints_each_order(self):
+        daemon, program = self.run_handler('shell-post')
+        daemon.publish('orders', 'new', {'amount': 3})
+        self.assertEqual(program.wait_lines(1), ['order 1: 3'])
 
     @staticmethod
-    def publish_text(daemon, text):
-        return daemon.call(daemon.path('news'), f'{harness.NAME}.Bus', 'Publish', '(ssa{sv})', 'weather.wind', text, {})
+    def logged(daemon, bus='orders'):
+        events = daemon.call(daemon.path(bus), f'{harness.NAME}.Bus', 'Fetch', '(tua{sv})', 0, 10, {})[0]
+        return [json.loads(event[5]) for event in events]
 
     def judge_replacement(self, name, times):
         """@times: how often the program says that it is registered, at each of them."""
@@ -98,9 +109,9 @@ class Handlers(harness.Case):
         return daemon, program
 
     def test_shell_at_a_replacement(self):
-        daemon, _ = self.judge_replacement('shell-handler', 3)
+        daemon, _ = self.judge_replacement('shell-guard', 3)
         with self.assertRaises(harness.Refused):
-            daemon.publish('news', 'weather.wind', {})
+            daemon.publish('orders', 'new', {})
 
     def test_c_at_a_replacement(self):
         daemon, program = self.judge_replacement('c-handler', 3)
@@ -115,26 +126,8 @@ class Handlers(harness.Case):
         self.assertEqual(program.wait_exit(), 1)
         self.assertIn('no bus', ''.join(program.errors))
         # The command waits for the bus instead.
-        command = self.start_handler(daemon, 'shell-handler')
+        command = self.start_handler(daemon, 'shell-guard')
         command.wait(lambda: 'does not exist yet' in ''.join(command.errors), 'the notice')
-
-    def test_shell(self):
-        program = self.judge_interceptor('shell-handler')
-        wanted = ['100 knots is no weather\n', 'where are the knots?\n']
-        program.wait(lambda: [line for line in program.errors if 'knots' in line][:2] == wanted, 'a line for each reason')
-
-    def test_a_guard_that_is_gone(self):
-        """It denies until the command of the page ends it."""
-        daemon, program = self.run_handler('shell-handler')
-        program.kill()
-        with self.assertRaises(harness.Refused) as refused:
-            daemon.publish('news', 'weather.wind', {'knots': 1})
-        self.assertIn('handler_gone', str(refused.exception))
-        command = re.search(r'^    (gdbus call .*?[^\\])$', read_page('reference/handlers.md'), re.MULTILINE | re.DOTALL).group(1)
-        info = subprocess.check_output([os.environ['HEADWAY'], 'info', 'news', '--json'], env=daemon.environment)
-        command = command.replace('NUMBER', str(json.loads(info)['handlers'][0]['number']))
-        subprocess.run(['sh', '-c', command], env=daemon.environment, stdout=subprocess.DEVNULL, check=True)
-        self.assertEqual(daemon.publish('news', 'weather.wind', {'knots': 1}), 1)
 
     def test_c(self):
         daemon, program = self.run_handler('c-handler')
@@ -149,8 +142,9 @@ class Handlers(harness.Case):
         self.assertEqual(program.lines[:4], ['registered'] + [f'{knots + 1} weather.wind {{"knots": {knots}}}' for knots in range(3)])
 
     def test_every_program_is_run(self):
-        self.assertEqual(sorted(word for word, *_ in PROGRAM.findall(read_page())), ['required-handler', 'shell-handler'])
-        self.assertEqual(read_page().count('\n```') // 2, 3)
+        """The programs of the host run in test-docs-host.py."""
+        self.assertEqual([word for word, *_ in PROGRAM.findall(read_page())], ['shell-guard', 'remove-guard', 'shell-rewrite', 'shell-post'])
+        self.assertEqual(read_page().count('\n```') // 2, 5 + len(blocks('docs/handlers.md', 'A host for plug-ins')))
 
 
 if __name__ == '__main__':

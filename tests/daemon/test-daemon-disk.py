@@ -68,10 +68,10 @@ class DiskTest(Case):
         self.assertIn("the disk works again", daemon.errors())
         self.assertEqual(client.list_buses()["orders"]["StoreState"], "ok")
 
-    def test_a_required_handler_is_confirmed_only_once_it_is_stored(self) -> None:
+    def test_a_guard_is_confirmed_only_once_it_is_stored(self) -> None:
         _, client = self.begin()
         options = {key: GLib.Variant("s", value) for key, value in (("name", "guard"), ("phase", "pre"), ("on-error", "deny"))}
-        call = "orders", "RegisterHandler", "(asoa{sv})", [], "/h", {**options, "required": GLib.Variant("b", True)}
+        call = "orders", "RegisterHandler", "(asoa{sv})", [], "/h", {**options, "timeout-ms": GLib.Variant("u", 1)}
         self.be("full")
         for _ in range(2):
             self.assert_refused("Unavailable", client.bus, *call)

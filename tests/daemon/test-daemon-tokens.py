@@ -408,7 +408,7 @@ class EndTest(AccessCase):
         self.root.create("plant")
         user = self.client_of(1)
         user.bus("plant", "RegisterHandler", "(asoa{sv})", [], "/post", {})
-        user.bus("plant", "RegisterHandler", "(asoa{sv})", [], "/pre", {"phase": GLib.Variant("s", "pre"), "on-error": GLib.Variant("s", "deny")})
+        user.bus("plant", "RegisterHandler", "(asoa{sv})", [], "/pre", {"phase": GLib.Variant("s", "pre"), "on-error": GLib.Variant("s", "continue")})
         for rules, left in ((["uid:1 subscribe plant"], [0, 1]), ([], [0, 0])):
             self.change_rules(*rules)
             self.assertEqual([self.root.metrics()["headway_handlers", ("phase", phase)] for phase in ("pre", "post")], left)

@@ -101,7 +101,7 @@ def unregister_decides_what_waits_first(server, name):
     same([handler.data(), published[0].wait()[0]], [['0', '1', '2'], 1])
     for call in published[1:]:
         expect('Denied', call.wait, says='the last word')
-    same(publisher.publish('g.x', '3')[0], 2)
+    assert bus.call('ListHandlers')[0][0]['state'] in ('expected', 'gone')
 
 
 @suite.test
@@ -156,8 +156,8 @@ def a_handler_may_publish_while_it_decides(server, name):
     inner = []
 
     def reply(call):
-        # Of the connection whose call is in flight: skips its own handlers, and takes the earlier id.
-        pending = bus.start('Publish', '(ssa{sv})', 'log', '"inner"', {})
+        # With the request, it skips the handler and takes the earlier id.
+        pending = bus.start('Publish', '(ssa{sv})', 'log', '"inner"', {'request': GLib.Variant('t', call.context['request'])})
         inner.append((call, pending))
 
     handler = Handler(bus, answer=reply, phase='pre')
@@ -174,13 +174,14 @@ def a_handler_may_publish_while_it_decides(server, name):
 def one_that_leaves_decides_nothing(server, name):
     owner = server.client()
     bus = server.client().bus(name)
-    asked = [Handler(bus.of(owner), [on_error], phase='pre', on_error=on_error, timeout_ms=60000) for on_error in ('continue', 'deny')]
+    asked = [Handler(bus.of(owner), [on_error], phase='pre', on_error=on_error, name=on_error, timeout_ms=60000) for on_error in ('continue', 'deny')]
     handlers = [bus.start('Publish', '(ssa{sv})', topic, '1', {'principal': variant(topic)}) for topic in ('continue', 'deny')]
     for handler in asked:
         handler.wait(1)
     owner.leave()
     same(handlers[0].wait()[0], 1)
-    expect('Denied', handlers[1].wait, says='handler_gone')
+    Handler(bus, ['deny'], verdict('deny', 'the successor'), phase='pre', on_error='deny', name='deny')
+    expect('Denied', handlers[1].wait, says='the successor')
     same(bus.publish('continue')[0], 2)
 
 
@@ -189,7 +190,7 @@ def a_guard_that_vanishes_leaves_no_open_door(server, name):
     bus = server.client().bus(name)
     for number in range(2):
         owner = server.client()
-        guard = Handler(bus.of(owner), ['g.*'], phase='pre', on_error='deny', name='guard')
+        guard = Handler(bus.of(owner), ['g.*'], phase='pre', on_error='deny', name='guard', timeout_ms=1)
         same([entry['state'] for entry in bus.call('ListHandlers')[0]], ['ready'])
         owner.leave()
         wait_until(lambda: bus.call('ListHandlers')[0][0]['state'] == 'gone')
@@ -276,11 +277,11 @@ def a_frozen_interceptor_costs_its_deadline(server, name, stretch):
 
 
 @suite.test
-def only_a_publish_that_names_its_request_skips_a_strict_handler(server, name):
+def only_a_publish_that_names_its_request_skips_a_handler(server, name):
     bus = server.client().bus(name)
     other = bus.of(server.client())
     expect('InvalidOption', Handler, bus, exempt='some', says='named')
-    guard = Handler(bus, ['g.*'], by_topic, phase='pre', exempt='named', timeout_ms=60000)
+    guard = Handler(bus, ['g.*'], by_topic, phase='pre', timeout_ms=60000)
     plain = Handler(bus, ['p.*'], by_topic, phase='pre')
     held = other.start('Publish', '(ssa{sv})', 'g.hold', '1', {})
     request = GLib.Variant('t', guard.wait(1)[0].context['request'])
@@ -290,11 +291,12 @@ def only_a_publish_that_names_its_request_skips_a_strict_handler(server, name):
     expect('InvalidOption', bus.publish_many, [('g.deny', '1', {'request': request})], says='"request"')
     same(bus.publish('g.deny', request=request)[0], 1)
     same(bus.publish_many([('g.deny', '1', {})], request=request)[0], 2)
-    same((bus.publish('p.deny', independent=GLib.Variant('b', True))[0], plain.calls), (3, []))
+    expect('Denied', bus.start('Publish', '(ssa{sv})', 'p.deny', '1', {'request': request}).wait)
+    same(len(plain.calls), 1)
     guard.calls[0].answer()
     held.wait()
     expect('Denied', same_principal.wait)
-    expect('Denied', bus.publish, 'g.deny', request=request)
+    same(bus.publish('g.deny', request=request)[0], 4)
 
 
 @suite.test

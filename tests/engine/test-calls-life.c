@@ -132,7 +132,7 @@ test_a_drain_ends_with_what_it_waits_for (void)
   hw_handler_unregister (guard->handler, f.now);
   hw_handler_unregister (gone->handler, f.now);
   hw_handler_drop (gone->handler, f.now);
-  assert_dispatch (&f, "gone.alice.1 guard.alice.1 ~gone.alice.1 /gone");
+  assert_dispatch (&f, "gone.alice.1 ~gone.alice.1 guard.alice.1 /gone");
   test_answer_call (guard, "deny", "no");
   assert_dispatch (&f, "-many:event 0: no /guard");
   g_assert_false (hw_engine_has_pre (f.table, f.bus));

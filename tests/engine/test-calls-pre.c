@@ -11,7 +11,6 @@
 /* Handlers of phase `pre` (decision 35). */
 
 static const char *const foo[] = { "foo.*", NULL };
-static const char *const bar[] = { "bar.*", NULL };
 
 #define PRE(...) ((HwHandlerOptions){ .patterns = foo, .phase = HW_PHASE_PRE, __VA_ARGS__ })
 
@@ -114,35 +113,88 @@ test_bad_data_is_an_error_of_the_step (void)
   a = test_handler (&f, "a", PRE (.on_error = HW_ON_ERROR_DENY));
   test_dispatch_pub (&f, "alice", "foo.a", "1");
   test_answer_call (a, "continue", "01");
-  assert_dispatch (&f, "a.alice.1 -1:a handler failed");
-  test_dispatch_pub (&f, "alice", "foo.a", "2");
-  test_skip (a);
-  assert_dispatch (&f, "a.alice.2 =2 +2");
+  assert_dispatch (&f, "a.alice.1 -1:the guard a gave no verdict: a handler failed");
 }
 
 static void
-test_equal_priorities_all_run_and_any_denies (void)
+test_equal_priorities_run_in_turn_and_those_that_rewrite_first (void)
 {
   g_auto (TestDispatch) f;
-  TestHandler *a, *b, *c;
+  TestHandler *a, *b, *z;
 
   set_up (&f);
-  a = test_handler (&f, "a", PRE (0));
   b = test_handler (&f, "b", PRE (0));
-  c = test_handler (&f, "c", PRE (0));
+  a = test_handler (&f, "a", PRE (0));
+  z = test_handler (&f, "z", PRE (.rewrites = TRUE));
   test_dispatch_pub (&f, "alice", "foo.a", "1");
-  assert_dispatch (&f, "a.alice.1 b.alice.1 c.alice.1");
-  /* The last in order that has data counts, whoever is the last to answer. */
-  test_answer_call (c, "continue", NULL);
-  test_answer_call (b, "continue", "\"b\"");
-  test_answer_call (a, "continue", "\"a\"");
-  assert_dispatch (&f, "=\"b\" +1");
-  test_dispatch_pub (&f, "alice", "foo.a", "2");
-  test_answer_call (c, "deny", "by c");
-  test_answer_call (b, "deny", "by b");
-  assert_dispatch (&f, "a.alice.2 b.alice.2 c.alice.2");
-  test_answer_call (a, "final", NULL);
-  assert_dispatch (&f, "-2:by b");
+  assert_dispatch (&f, "z.alice.1");
+  test_answer_call (z, "continue", "2");
+  test_answer_call (a, "continue", "3");
+  test_continue (b);
+  assert_dispatch (&f, "a.alice.2 b.alice.3 =3 +1");
+  test_dispatch_pub (&f, "alice", "foo.a", "4");
+  test_continue (z);
+  test_answer_call (a, "deny", "by a");
+  assert_dispatch (&f, "z.alice.4 a.alice.4 -4:by a");
+}
+
+/* Queues one event of alice from each of @n connections, and answers one every @ms. */
+static void
+answer_burst (TestDispatch *f, guint n, guint ms)
+{
+  static const char origins[32];
+  TestHandler *guard =
+    test_handler (f, "guard", PRE (.timeout_ms = 1000, .on_error = HW_ON_ERROR_DENY));
+
+  guard->is_quiet = TRUE;
+  for (guint i = 0; i < n; i++)
+    test_dispatch_pub_from (f, &origins[i], "alice", "foo.a", "1");
+  while (guard->calls->len > 0)
+    {
+      test_dispatch_pass (f, ms);
+      test_continue (guard);
+    }
+}
+
+static void
+test_a_burst_does_not_count_against_the_timeout (void)
+{
+  g_auto (TestDispatch) f;
+
+  test_dispatch_set_up (&f);
+  answer_burst (&f, 20, 999);
+  assert_dispatch (&f, "");
+  g_assert_cmpuint (f.bus->log->last_id, ==, 20);
+}
+
+static void
+test_a_burst_may_take_20_s (void)
+{
+  g_auto (TestDispatch) f;
+
+  test_dispatch_set_up (&f);
+  answer_burst (&f, 21, 999);
+  assert_dispatch (&f, "-1:the guard guard gave no verdict: a handler did not answer in time");
+  g_assert_cmpuint (f.bus->log->last_id, ==, 20);
+}
+
+static void
+test_a_burst_ends_one_timeout_after_the_last_answer (void)
+{
+  g_auto (TestDispatch) f;
+  static const char origins[3];
+  TestHandler *guard;
+
+  test_dispatch_set_up (&f);
+  guard = test_handler (&f, "guard", PRE (.timeout_ms = 100, .on_error = HW_ON_ERROR_DENY));
+  for (guint i = 0; i < G_N_ELEMENTS (origins); i++)
+    test_dispatch_pub_from (&f, &origins[i], "alice", "foo.a", "1");
+  test_dispatch_pass (&f, 50);
+  test_continue (guard);
+  test_dispatch_pass (&f, 99);
+  g_assert_cmpuint (f.dispatcher->undecided, ==, 2);
+  test_dispatch_pass (&f, 1);
+  g_assert_cmpuint (hw_handler_get_info (guard->handler).denied[HW_DENIAL_TIMEOUT], ==, 2);
 }
 
 static void
@@ -263,7 +315,8 @@ test_the_deadline_decides (void)
   test_dispatch_pass (&f, 100);
   assert_dispatch (&f, "slow.alice.1 =2 +2 ~slow.alice.1 strict.alice.1");
   test_dispatch_pass (&f, 100);
-  assert_dispatch (&f, "~strict.alice.1 -1:a handler did not answer in time");
+  assert_dispatch (
+    &f, "~strict.alice.1 -1:the guard strict gave no verdict: a handler did not answer in time");
   test_answer_call (slow, "deny", "late");
   test_continue (strict);
   assert_dispatch (&f, "");
@@ -372,54 +425,31 @@ test_an_interceptor_that_leaves (void)
 
 static const int me = 0, other = 0;
 
-/* decision 35: who decides may publish meanwhile, as anybody, and wait for the answer. */
 static void
-test_a_publish_from_within_a_call (void)
+test_only_a_publish_that_names_its_request_skips_a_handler (void)
 {
   g_auto (TestDispatch) f;
   TestHandler *guard, *second;
+  guint64 request;
 
   set_up (&f);
   guard = test_handler (&f, "guard", PRE (.origin = &me, .priority = 10));
   test_dispatch_pub (&f, "alice", "foo.a", "1");
+  request = ((HwHandlerCall *) guard->calls->pdata[0])->request;
   test_dispatch_pub_from (&f, &me, "alice", "foo.a", "2");
-  assert_dispatch (&f, "guard.alice.1 =2 +2");
-  /* Others wait for the handler. */
-  test_dispatch_pub_from (&f, &other, "alice", "foo.a", "3");
-  assert_dispatch (&f, "");
-  /* The handlers of others decide on it. */
-  second = test_handler (&f, "second", PRE (.origin = &other, .priority = 20));
-  test_dispatch_pub_from (&f, &me, "alice", "foo.a", "4");
-  test_dispatch_pub_from (&f, &me, "alice", "bar.a", "5");
-  assert_dispatch (&f, "second.alice.4");
+  test_dispatch_pub_for (&f, &other, request, "alice", "foo.a", "3");
+  test_dispatch_pub_for (&f, &me, request, "alice", "foo.a", "4");
+  assert_dispatch (&f, "guard.alice.1 =4 +4");
+  /* Another handler of the same connection still decides, and the order holds. */
+  second = test_handler (&f, "second", PRE (.origin = &me, .priority = 20));
+  test_dispatch_pub_for (&f, &me, request, "alice", "foo.a", "5");
+  test_dispatch_pub_for (&f, &me, request, "alice", "bar.a", "6");
+  assert_dispatch (&f, "second.alice.5");
   test_continue (second);
-  assert_dispatch (&f, "=4 +4 =5 +5");
-  test_continue (guard);
-  assert_dispatch (&f, "=1 +1 guard.alice.3");
-  test_continue (guard);
-  assert_dispatch (&f, "=3 +3");
-  /* Without a call in flight it is like anybody. */
-  test_dispatch_pub_from (&f, &me, "alice", "foo.a", "6");
-  assert_dispatch (&f, "guard.alice.6");
-}
-
-static void
-test_own_publishes_keep_their_order_when_the_call_is_over (void)
-{
-  g_auto (TestDispatch) f;
-  TestHandler *guard, *second;
-
-  set_up (&f);
-  guard = test_handler (&f, "guard", PRE (.origin = &me));
-  second =
-    test_handler (&f, "second", ((HwHandlerOptions){ .patterns = bar, .phase = HW_PHASE_PRE }));
-  test_dispatch_pub (&f, "alice", "foo.a", "1");
-  test_dispatch_pub_from (&f, &me, "me", "bar.a", "2");
-  test_continue (guard);
-  test_dispatch_pub_from (&f, &me, "me", "baz.a", "3");
-  assert_dispatch (&f, "guard.alice.1 second.me.2 =1 +1");
-  test_continue (second);
-  assert_dispatch (&f, "=2 +2 =3 +3");
+  assert_dispatch (&f, "=5 +5 =6 +6");
+  for (guint i = 0; i < 3; i++)
+    test_continue (guard);
+  assert_dispatch (&f, "=1 +1 guard.alice.2 =2 +2 guard.alice.3 =3 +3");
 }
 
 static void
@@ -465,7 +495,7 @@ test_streams_are_told_to_wait (void)
   g_assert_cmpint (test_dispatch_wait_us (&f, NULL, "alice", "foo.a", "1"), ==, 5000);
   g_assert_cmpint (test_dispatch_wait_us (&f, NULL, "alice", "bar.a", "1"), ==, 5000);
   g_assert_cmpint (test_dispatch_wait_us (&f, NULL, "bob", "foo.a", "1"), ==, 0);
-  /* The connection that decides has a line of its own. */
+  /* Each connection has a line of its own. */
   g_assert_cmpint (test_dispatch_wait_us (&f, &origin, "alice", "foo.a", "1"), ==, 0);
   guard->is_quiet = TRUE;
   test_continue (guard);
@@ -527,16 +557,16 @@ static void
 test_closing_fails_what_waits (void)
 {
   g_auto (TestDispatch) f;
-  TestHandler *guard;
+  TestHandler *called;
 
   set_up (&f);
-  guard = test_handler (&f, "guard", PRE (0));
-  test_handler (&f, "equal", PRE (0));
+  test_handler (&f, "guard", PRE (0));
+  called = test_handler (&f, "equal", PRE (0));
   test_dispatch_pub (&f, "alice", "foo.a", "1");
   test_dispatch_pub (&f, "alice", "bar.a", "2");
   hw_bus_close (f.bus);
   assert_dispatch (
-    &f, "equal.alice.1 guard.alice.1 ~guard.alice.1 ~equal.alice.1 "
+    &f, "equal.alice.1 ~equal.alice.1 "
         "-1:bus \"test\" was closed while the events were waiting for handlers "
         "-2:bus \"test\" was closed while the events were waiting for handlers /guard /equal");
   g_assert_cmpuint (hw_dispatcher_get_handlers (f.dispatcher, f.bus)->len, ==, 0);
@@ -544,7 +574,7 @@ test_closing_fails_what_waits (void)
                    ==, 0);
   test_dispatch_pub (&f, "alice", "foo.a", "3");
   assert_dispatch (&f, "-3:bus \"test\" is closed");
-  test_continue (guard);
+  test_continue (called);
   assert_dispatch (&f, "");
 }
 
@@ -636,8 +666,8 @@ main (int argc, char **argv)
                    test_final_ends_the_chain_with_what_it_has);
   g_test_add_func ("/dispatcher/pre/bad-data-is-an-error-of-the-step",
                    test_bad_data_is_an_error_of_the_step);
-  g_test_add_func ("/dispatcher/pre/equal-priorities-all-run-and-any-denies",
-                   test_equal_priorities_all_run_and_any_denies);
+  g_test_add_func ("/dispatcher/pre/equal-priorities-run-in-turn-and-those-that-rewrite-first",
+                   test_equal_priorities_run_in_turn_and_those_that_rewrite_first);
   g_test_add_func ("/dispatcher/pre/only-matching-topics-wait", test_only_matching_topics_wait);
   g_test_add_func ("/dispatcher/pre/one-principal-is-decided-in-order",
                    test_one_principal_is_decided_in_order);
@@ -649,10 +679,8 @@ main (int argc, char **argv)
   g_test_add_func ("/dispatcher/pre/no-room-does-not-stop-the-clock",
                    test_no_room_does_not_stop_the_clock);
   g_test_add_func ("/dispatcher/pre/an-interceptor-that-leaves", test_an_interceptor_that_leaves);
-  g_test_add_func ("/dispatcher/pre/a-publish-from-within-a-call",
-                   test_a_publish_from_within_a_call);
-  g_test_add_func ("/dispatcher/pre/own-publishes-keep-their-order-when-the-call-is-over",
-                   test_own_publishes_keep_their_order_when_the_call_is_over);
+  g_test_add_func ("/dispatcher/pre/only-a-publish-that-names-its-request-skips-a-handler",
+                   test_only_a_publish_that_names_its_request_skips_a_handler);
   g_test_add_func ("/dispatcher/pre/64-publishes-of-a-principal-wait",
                    test_64_publishes_of_a_principal_wait);
   g_test_add_func ("/dispatcher/pre/streams-are-told-to-wait", test_streams_are_told_to_wait);
@@ -670,5 +698,10 @@ main (int argc, char **argv)
                    test_answers_from_within_the_call);
   g_test_add_func ("/dispatcher/pre/much-that-is-decided-goes-out-bit-by-bit",
                    test_much_that_is_decided_goes_out_bit_by_bit);
+  g_test_add_func ("/dispatcher/pre/a-burst-does-not-count-against-the-timeout",
+                   test_a_burst_does_not_count_against_the_timeout);
+  g_test_add_func ("/dispatcher/pre/a-burst-may-take-20-s", test_a_burst_may_take_20_s);
+  g_test_add_func ("/dispatcher/pre/a-burst-ends-one-timeout-after-the-last-answer",
+                   test_a_burst_ends_one_timeout_after_the_last_answer);
   return g_test_run ();
 }

@@ -10,7 +10,8 @@ static HwBus *
 await (TestTable *f, const char *name)
 {
   g_autoptr (GError) error = NULL;
-  HwBus *bus = hw_engine_await (f->table, &(HwCaller){ .may_all = TRUE }, name, f->now, &error);
+  HwBus *bus = hw_engine_await (f->table, &(HwCaller){ .may_all = TRUE }, name, HW_RIGHT_SUBSCRIBE,
+                                f->now, &error);
 
   g_assert_no_error (error);
   return bus;
@@ -21,7 +22,8 @@ assert_refused (TestTable *f, const char *name, HwError code)
 {
   g_autoptr (GError) error = NULL;
 
-  g_assert_null (hw_engine_await (f->table, &(HwCaller){ .may_all = TRUE }, name, f->now, &error));
+  g_assert_null (hw_engine_await (f->table, &(HwCaller){ .may_all = TRUE }, name,
+                                  HW_RIGHT_SUBSCRIBE, f->now, &error));
   g_assert_error (error, HW_ERROR, (int) code);
 }
 

@@ -148,7 +148,7 @@ test_each_index_has_its_labels (void)
   CHECK (HW_METRIC_RING_BYTES, "headway_ring_bytes", "");
   CHECK (HW_METRIC_SECURITY_EVENTS + HW_SECURITY_NOT_OWNER, "headway_security_events_total",
          "not_owner");
-  CHECK (HW_N_METRICS - 1, "headway_security_events_total", "publish_refused");
+  CHECK (HW_N_METRICS - 1, "headway_security_events_total", "event_denied");
   CHECK (HW_METRIC_MEMORY_BYTES + HW_MEMORY_QUEUES, "headway_memory_bytes", "queues");
   CHECK (hw_metric_decisions (HW_VERB_MANAGE, FALSE), "headway_access_decisions_total",
          "manage,refused");

@@ -32,7 +32,7 @@ find (Fixture *f, const char *text)
 static void
 watch (Fixture *f, gboolean wants_values)
 {
-  HwBus *bus = hw_engine_await (f->t.table, &root, "headway", f->t.now, NULL);
+  HwBus *bus = hw_engine_await (f->t.table, &root, "headway", HW_RIGHT_SUBSCRIBE, f->t.now, NULL);
   HwSubscribeOptions options;
 
   hw_subscribe_options_init (&options);
@@ -390,7 +390,7 @@ test_reserved (Fixture *f, gconstpointer data)
 static void
 await_bus (Fixture *f, const char *name, const char *program)
 {
-  f->bus = hw_engine_await (f->t.table, &root, name, f->t.now, NULL);
+  f->bus = hw_engine_await (f->t.table, &root, name, HW_RIGHT_SUBSCRIBE, f->t.now, NULL);
   add_reader (f, program, HW_MODE_STREAM, 0);
 }
 

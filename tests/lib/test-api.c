@@ -806,6 +806,15 @@ on_request (HeadwayHandler *handler, HeadwayRequest *request)
     headway_request_accept (request, "\"new\"");
   else if (g_str_equal (topic, "conclude"))
     headway_request_conclude (request);
+  else if (g_str_equal (topic, "audit"))
+    {
+      /* This handler would deny the event if it were called for it. */
+      if (headway_client_publish (headway_handler_get_client (handler),
+                                  headway_handler_get_bus (handler), "deny", "2", NULL, NULL) > 0)
+        headway_request_accept (request, NULL);
+    }
+  else if (g_str_equal (topic, "remove"))
+    g_assert_true (headway_handler_remove (handler, NULL, NULL));
   else if (g_str_equal (topic, "defer"))
     {
       headway_request_defer (request);
@@ -815,10 +824,9 @@ on_request (HeadwayHandler *handler, HeadwayRequest *request)
 }
 
 static HeadwayHandler *
-start_guard (Fixture *f)
+start_guard (Fixture *f, guint timeout_ms)
 {
-  HeadwayHandler *handler =
-    NEW (f, HANDLER, "phase", HEADWAY_PHASE_PRE, "deny-on-error", TRUE, "timeout-ms", 60000);
+  HeadwayHandler *handler = NEW (f, HANDLER, "phase", HEADWAY_PHASE_PRE, "timeout-ms", timeout_ms);
 
   g_signal_connect (handler, "request", G_CALLBACK (on_request), NULL);
   g_signal_connect_swapped (handler, "closed", G_CALLBACK (note_end), f);
@@ -827,7 +835,6 @@ start_guard (Fixture *f)
   return handler;
 }
 
-/* A handler does not judge the events of its own client. */
 static guint64
 publish_as_stranger (Fixture *f, const char *topic)
 {
@@ -842,7 +849,7 @@ publish_as_stranger (Fixture *f, const char *topic)
 static void
 test_handler_gives_each_verdict (Fixture *f, gconstpointer uri)
 {
-  g_autoptr (HeadwayHandler) handler = start_guard (f);
+  g_autoptr (HeadwayHandler) handler = start_guard (f, 60000);
 
   publish_as_stranger (f, "deny");
   g_assert_cmpstr (f->error->message, ==, "no");
@@ -859,7 +866,7 @@ test_handler_gives_each_verdict (Fixture *f, gconstpointer uri)
 static void
 test_handler_registers_with_the_next_headwayd (Fixture *f, gconstpointer uri)
 {
-  g_autoptr (HeadwayHandler) handler = start_guard (f);
+  g_autoptr (HeadwayHandler) handler = start_guard (f, 60000);
 
   stop (headwayd, SIGKILL);
   WAIT_UNTIL (!headway_handler_get_registered (handler));
@@ -870,19 +877,89 @@ test_handler_registers_with_the_next_headwayd (Fixture *f, gconstpointer uri)
 }
 
 static void
-test_guard_of_a_closed_client_denies_nothing (Fixture *f, gconstpointer uri)
+test_guard_of_a_closed_client_denies (Fixture *f, gconstpointer uri)
 {
-  g_autoptr (HeadwayHandler) handler = start_guard (f);
+  g_autoptr (HeadwayHandler) handler = start_guard (f, 50);
 
   headway_client_close (f->client);
   assert_log (f, "closed ");
+  publish_as_stranger (f, "conclude");
+  g_assert_nonnull (f->error);
+  g_assert_nonnull (strstr (f->error->message, headway_handler_get_name (handler)));
+  assert_failed (f, DENIED);
+}
+
+static void
+test_closed_guard_denies_until_it_is_removed (Fixture *f, gconstpointer uri)
+{
+  g_autoptr (HeadwayHandler) handler = start_guard (f, 50);
+
+  headway_handler_close (handler);
+  publish_as_stranger (f, "conclude");
+  assert_failed (f, DENIED);
+  g_assert_true (headway_handler_remove (handler, NULL, NULL));
   g_assert_cmpuint (publish_as_stranger (f, "deny"), ==, 1);
+  g_assert_false (headway_handler_remove (handler, NULL, &f->error));
+  assert_failed (f, INVALID_NAME);
+}
+
+static void
+test_guard_is_removed_in_its_callback (Fixture *f, gconstpointer uri)
+{
+  g_autoptr (HeadwayHandler) handler = start_guard (f, 60000);
+
+  publish_as_stranger (f, "remove");
+  g_clear_error (&f->error);
+  assert_log (f, "closed ");
+  g_assert_cmpuint (publish_as_stranger (f, "deny"), >, 0);
+}
+
+static void
+test_only_its_callback_skips_a_guard (Fixture *f, gconstpointer uri)
+{
+  g_autoptr (HeadwayHandler) handler = start_guard (f, 60000);
+  g_autoptr (GAsyncResult) result = NULL;
+
+  g_assert_cmpuint (publish_as_stranger (f, "audit"), ==, 2);
+  headway_client_publish_async (f->client, f->bus, "deny", "1", NULL, keep_result, &result);
+  WAIT_UNTIL (result != NULL);
+  headway_client_publish_finish (f->client, result, &f->error);
+  assert_failed (f, DENIED);
+}
+
+static void
+test_no_call_waits_for_a_guard_of_its_thread (Fixture *f, gconstpointer uri)
+{
+  g_autoptr (HeadwayHandler) handler = start_guard (f, 60000);
+  g_autoptr (HeadwayPublisher) publisher = headway_publisher_new (f->client, f->bus);
+  g_autoptr (GAsyncResult) result = NULL;
+
+  headway_client_publish (f->client, f->bus, "conclude", "1", NULL, &f->error);
+  assert_failed (f, NOT_SUPPORTED);
+  g_assert_true (headway_publisher_send (publisher, "conclude", "1", NULL, NULL));
+  headway_publisher_flush (publisher, NULL, &f->error);
+  assert_failed (f, NOT_SUPPORTED);
+  headway_publisher_flush_async (publisher, NULL, keep_result, &result);
+  WAIT_UNTIL (result != NULL);
+  g_assert_true (headway_publisher_flush_finish (publisher, result, NULL));
+  g_assert_cmpuint (headway_publisher_get_last_id (publisher), ==, 1);
+}
+
+static void
+test_deny_on_error_is_fixed_at_the_start (Fixture *f, gconstpointer uri)
+{
+  g_autoptr (HeadwayHandler) handler = start_guard (f, 60000);
+
+  g_test_expect_message ("Headway", G_LOG_LEVEL_CRITICAL, "*set_property*");
+  g_object_set (handler, "deny-on-error", FALSE, NULL);
+  g_test_assert_expected_messages ();
+  g_assert_true (headway_handler_get_deny_on_error (handler));
 }
 
 static void
 test_handler_needs_dbus (Fixture *f, gconstpointer uri)
 {
-  g_autoptr (HeadwayHandler) handler = start_guard (f);
+  g_autoptr (HeadwayHandler) handler = start_guard (f, 60000);
 
   assert_log (f, "NotSupported ");
 }
@@ -1126,7 +1203,12 @@ main (int argc, char **argv)
   ADD ("dbus", crash_removes_a_value_and_a_transient_one_returns);
   ADD ("dbus", handler_gives_each_verdict);
   ADD ("dbus", handler_registers_with_the_next_headwayd);
-  ADD ("dbus", guard_of_a_closed_client_denies_nothing);
+  ADD ("dbus", guard_of_a_closed_client_denies);
+  ADD ("dbus", closed_guard_denies_until_it_is_removed);
+  ADD ("dbus", guard_is_removed_in_its_callback);
+  ADD ("dbus", only_its_callback_skips_a_guard);
+  ADD ("dbus", no_call_waits_for_a_guard_of_its_thread);
+  ADD ("dbus", deny_on_error_is_fixed_at_the_start);
   ADD ("http", handler_needs_dbus);
   ADD ("both", list_begins_with_values_and_log);
   ADD ("dbus", quietest_topic_leaves_a_full_list);

@@ -17,8 +17,10 @@ PROGRAM = """
         handler.start()
         run_until(lambda: handler.props.registered)
         return handler
-    def send(publisher, topic, principal=None, calls=0):
-        publisher.send_event_async(Headway.Event(topic=topic, data='0', principal=principal), None, None)
+    def send(publisher, topic, principal=None, calls=0, request=None):
+        event = Headway.Event(topic=topic, data='0', principal=principal)
+        event.set_request(request)
+        publisher.send_event_async(event, None, None)
         run_until(lambda: len(held.get(topic, ())) >= calls)
 
     held = dict(held=[], own=[])
@@ -75,9 +77,12 @@ class SeveralPrincipals(Case):
 
 
 class OnePrincipal(SeveralPrincipals):
-    """A blocking send overtakes the events of its principal while its client has a request."""
+    """An event that names a request overtakes the other events of its principal."""
 
-    sends = "send(publisher, 'held', calls=1), send(publisher, 'held'), send(other, 'own', 'p', 1), publisher.send('free', 0)"
+    sends = (
+        "send(publisher, 'held', calls=1), send(publisher, 'held'), send(other, 'own', 'p', 1), "
+        "send(publisher, 'free', request=held['own'][0])"
+    )
 
 
 class Command(Case):
@@ -99,7 +104,7 @@ class Command(Case):
         handler = self.script(
             f"""
             held = []
-            handler = Headway.Handler(client=client, bus='b', patterns=['t'], phase=Headway.Phase.PRE, timeout_ms=60000)
+            handler = Headway.Handler(client=client, bus='b', patterns=['t'], name='g', phase=Headway.Phase.PRE, timeout_ms=60000)
             handler.connect('request', lambda _, request: ({action}))
             handler.start()
             while not handler.props.registered: GLib.MainContext.default().iteration(True)

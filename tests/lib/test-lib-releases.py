@@ -23,6 +23,8 @@ VALAC = "valac --quiet -X -w --vapidir $LIBRARY_DIR --pkg headway-1 {source} -o 
 
 # Vala cannot have a property and a signal of the same name, and 0.1.0 had the signal.
 RENAMED_IN_VALA = {("Subscription", "public int64 lost { get; }")}
+# It has a setter now, because its default depends on the phase.
+WIDENED_IN_VALA = {("Handler", "public bool deny_on_error { get; construct; }")}
 
 
 def vala_members(text):
@@ -103,7 +105,8 @@ class Release:
         self.assertEqual(
             vala_members(self.read("headway-1.vapi"))
             - vala_members(VAPI.read_text("utf-8"))
-            - RENAMED_IN_VALA,
+            - RENAMED_IN_VALA
+            - WIDENED_IN_VALA,
             set(),
         )
 

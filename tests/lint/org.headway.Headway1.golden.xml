@@ -11,6 +11,10 @@
       <arg name="name" type="s" direction="in"/>
       <arg name="bus" type="o" direction="out"/>
     </method>
+    <method name="RemoveGuard">
+      <arg name="bus" type="s" direction="in"/>
+      <arg name="name" type="s" direction="in"/>
+    </method>
     <method name="Backup">
       <annotation name="org.gtk.GDBus.C.UnixFD" value="true"/>
       <arg name="file" type="h" direction="in"/>
@@ -357,7 +361,6 @@
   </interface>
   <interface name="org.headway.Headway1.HandlerRegistration">
     <method name="Unregister"/>
-    <signal name="Skipped"/>
     <signal name="Lost">
       <arg name="count" type="t"/>
     </signal>

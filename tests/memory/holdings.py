@@ -423,7 +423,15 @@ def gone_guard(scene: Scene) -> None:
     connection = scene.case.bus_connection()
     scene.opened["D-Bus object"] += 1
     with connection.socket:
-        register(scene, connection, {"phase": "pre", "on-error": "deny"})
+        register(scene, connection, {"phase": "pre"})
+
+
+def guard_of_missing_bus(scene: Scene) -> None:
+    connection = scene.case.bus_connection()
+    options = {"phase": "pre", "await": True}
+    with connection.socket:
+        path = path_of_bus(f"{SITE}.{scene.number}")
+        connection.call(path, "Bus.RegisterHandler", "asoa{sv}", ["t"], "/h", options)
 
 
 def publisher(text: bytes) -> Take:
@@ -572,6 +580,14 @@ HOLDINGS = [
         sample=STALLED,
     ),
     Holding("gone_guard", "dbus", gone_guard, paces=LEFT),
+    Holding(
+        "guard_of_missing_bus",
+        "dbus",
+        guard_of_missing_bus,
+        idle_size=8 * KIB,
+        paces=LEFT,
+        sample=IDLE,
+    ),
     Holding("publisher", "dbus", publisher(LONG_LINE), pools=BODIES),
     Holding(
         "publisher_after_line",

@@ -114,7 +114,7 @@ class Filters(MemoryCase):
         connection, names = self.bus_connection(), [f"guard{number}" for number in range(40)]
 
         def register(name: str) -> None:
-            options = {"phase": "pre", "on-error": "deny", "required": True, "timeout-ms": 50}
+            options = {"phase": "pre", "timeout-ms": 50}
             arguments = long_patterns(name), "/guard", {**options, "name": name}
             connection.call(SITE_PATH, "Bus.RegisterHandler", "asoa{sv}", *arguments)
 

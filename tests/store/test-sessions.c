@@ -131,7 +131,8 @@ publish (Fixture *f, const char *name, guint n)
 static TestBus
 wrap (Fixture *f, const char *name)
 {
-  return (TestBus){ .bus = hw_engine_await (f->life.table, &f->caller, name, get_now (f), NULL),
+  return (TestBus){ .bus = hw_engine_await (f->life.table, &f->caller, name, HW_RIGHT_SUBSCRIBE,
+                                            get_now (f), NULL),
                     .now = get_now (f) };
 }
 

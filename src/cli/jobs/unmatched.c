@@ -3,6 +3,7 @@
 
 #include "cli/jobs/unmatched.h"
 
+#include "base/names.h"
 #include "cli/dbus.h"
 #include "cli/jobs/group-options.h"
 
@@ -25,37 +26,16 @@ hw_cli_list_queue_groups (HwCli *cli, const char *bus)
   return groups != NULL && g_variant_n_children (groups) > 0 ? g_steal_pointer (&groups) : NULL;
 }
 
-/* `*` matches one segment. A final `.*` matches one or more, but a lone `*` does not. */
-static gboolean
-matches_pattern (const char *pattern, const char *topic)
-{
-  for (gboolean is_first = TRUE;; is_first = FALSE)
-    {
-      gsize n_wanted = strcspn (pattern, "."), n_found = strcspn (topic, ".");
-      gboolean is_wildcard = n_wanted == 1 && *pattern == '*';
-
-      if (!is_wildcard && (n_wanted != n_found || strncmp (pattern, topic, n_found) != 0))
-        return FALSE;
-      if (pattern[n_wanted] == '\0' || topic[n_found] == '\0')
-        return pattern[n_wanted] == '\0' && (topic[n_found] == '\0' || (is_wildcard && !is_first));
-      pattern += n_wanted + 1;
-      topic += n_found + 1;
-    }
-}
-
 static gboolean
 takes (GVariant *group, const char *topic, const char *type)
 {
   g_autofree const char **patterns = NULL;
   g_autofree const char **types = NULL;
-  gboolean is_matched;
 
   g_variant_lookup (group, "topics", "^a&s", &patterns);
   g_variant_lookup (group, "types", "^a&s", &types);
-  is_matched = patterns == NULL || *patterns == NULL;
-  for (const char **at = patterns; !is_matched && *at != NULL; at++)
-    is_matched = matches_pattern (*at, topic);
-  return is_matched && (types == NULL || *types == NULL || g_strv_contains (types, type));
+  return hw_patterns_match (patterns, topic) &&
+         (types == NULL || *types == NULL || g_strv_contains (types, type));
 }
 
 gboolean

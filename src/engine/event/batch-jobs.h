@@ -10,7 +10,7 @@ typedef struct
 {
   /* The events are a group's reports about its jobs, for the bus that `report-to` names. Publishing
    * them frees more of the budget than it takes, so a queue accepts them up to the full budget
-   * (HW_PRIORITY_LEASE). If a required handler leaves without a verdict, they are tried again. */
+   * (HW_PRIORITY_LEASE). They are tried again if a guard is absent or late. */
   gboolean has_reports;
   /* The events already count as backlog on their way into the log, so that later publishes are not
    * promised the same room. The bus undoes hw_backlogs_reserve() when it answers the batch. */

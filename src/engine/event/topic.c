@@ -393,40 +393,10 @@ is_within_depth (const char *topic)
 gboolean
 hw_topic_matches (const char *pattern, const char *topic)
 {
-  const char *p = pattern;
-  const char *t = topic;
-
   g_return_val_if_fail (pattern != NULL && topic != NULL, FALSE);
 
   /* The depth comes last, because most pairs differ long before. */
-  for (;;)
-    {
-      if (p[0] == '*' && (p[1] == '\0' || p[1] == '.'))
-        {
-          if (p[1] == '\0' && p > pattern)
-            return is_within_depth (topic);
-          p++;
-          while (*t != '\0' && *t != '.')
-            t++;
-        }
-      else
-        {
-          while (*p != '\0' && *p != '.' && *p == *t)
-            {
-              p++;
-              t++;
-            }
-        }
-
-      /* Equal bytes here are two dots or two ends, so both segments match. */
-      if (*p != *t)
-        return FALSE;
-      if (*p == '\0')
-        return is_within_depth (topic);
-
-      p++;
-      t++;
-    }
+  return hw_pattern_matches (pattern, topic) && is_within_depth (topic);
 }
 
 static gboolean

@@ -99,6 +99,7 @@ const char *const hw_security_kind_names[HW_N_SECURITY_KINDS] = {
   [HW_SECURITY_PUBLISH_DROPPED] = "publish_dropped",
   [HW_SECURITY_SUBSCRIBER_STALLED] = "subscriber_stalled",
   [HW_SECURITY_PUBLISH_REFUSED] = "publish_refused",
+  [HW_SECURITY_EVENT_DENIED] = "event_denied",
 };
 static const char *const quota_levels[] = {
   [HW_QUOTA_LEVEL_PRINCIPAL] = "principal",

@@ -136,6 +136,7 @@ typedef enum
   HW_SECURITY_PUBLISH_DROPPED,    /* refused for any cause, and its sender wanted no reply */
   HW_SECURITY_SUBSCRIBER_STALLED, /* evicted with a HwStall */
   HW_SECURITY_PUBLISH_REFUSED,    /* a post to `/events` that would fail again if repeated */
+  HW_SECURITY_EVENT_DENIED,       /* by a handler of phase `pre` */
   HW_N_SECURITY_KINDS
 } HwSecurityKind;
 

@@ -292,6 +292,10 @@ function _init() {
             settle.call(this, reason === null ? null : describe(reason), ...rest.slice(0, ['nack', 'fail'].includes(name) ? 0 : 1));
         };
     }
+    const remove = Headway.Handler.prototype.remove;
+    Headway.Handler.prototype.remove = function (cancellable = null) {
+        return remove.call(this, cancellable);
+    };
     wrapJobMethods(Headway.Client.prototype);
     wrapJob(Headway.Job.prototype);
     defineJson(Headway.Event.prototype);

@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Keeps each guard until it is removed, through a restart and through the close of its bus
+ * (decision 226). Each name of a guard on a bus has one record, which describes the latest
+ * registration with that name. The records are local to this machine. */
+#pragma once
+
+#include "engine/core.h"
+
+G_BEGIN_DECLS
+
+void hw_guards_init (HwEngine *engine);
+void hw_guards_clear (HwEngine *engine);
+
+/* Whether @caller can register a guard with @options, which have a name. Errors: INVALID_OPTION,
+ * QUOTA_EXCEEDED. */
+gboolean hw_guards_check (HwEngine *engine,
+                          const HwCaller *caller,
+                          HwBus *bus,
+                          const HwHandlerOptions *options,
+                          GError **error);
+/* Attaches a record to the new @handler. hw_guards_commit() then stores it. */
+void hw_guards_add (HwHandler *handler, const HwCaller *caller, const HwHandlerOptions *options);
+/* Brings the stored record for the name of @handler up to date. This also works after the handler
+ * has ended, and deletes the record if no guard of that name is left. @done, (nullable), is called
+ * when the change is on disk, maybe before this returns. After an error, the store keeps trying. */
+void hw_guards_commit (HwEngine *engine, HwHandler *handler, HwStoreDone done, gpointer user_data);
+
+/* Returns: (transfer none) (nullable): the bus that has the guards of @name, even if it is closed
+ * or does not exist yet. */
+HwBus *hw_guards_find_bus (HwEngine *engine, const char *name);
+gboolean hw_guards_is_running (HwEngine *engine, HwBus *bus, const char *name);
+/* Removes the guard @name, which must not be running. On success, @done is called as for
+ * hw_guards_commit(). Errors: INVALID_NAME, NOT_AUTHORIZED, BUSY, UNAVAILABLE. */
+gboolean hw_guards_remove (HwEngine *engine,
+                           const HwCaller *caller,
+                           const char *bus_name,
+                           const char *name,
+                           HwInstant now,
+                           HwStoreDone done,
+                           gpointer user_data,
+                           GError **error);
+/* Registers the guard of a stored record in the state EXPECTED, even if its bus does not exist. */
+void hw_guards_restore (HwEngine *engine, const char *key, GVariant *record, HwInstant now);
+
+G_END_DECLS
