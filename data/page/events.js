@@ -326,10 +326,13 @@ async function jump(text, signal) {
     : hasLoss && t('The bus no longer has all events since then')
   if (!target) return join(loss, t('The filter hides the events from #% on', `${first.id}`), reach)
   paused = {shown, unfiltered: null, newer: paused?.newer ?? 0, unfolded: new WeakSet()}
-  await loadOlder(FIRST_EVENTS / 2, signal)
+  const failure = await loadOlder(FIRST_EVENTS / 2, signal).then(() => '', explain)
+  signal.throwIfAborted()
+  const outcome = join(loss, target.id !== id && t('Showing #%', `${target.id}`), failure)
+  write($('reach'), outcome) // a long one shrinks the list, which would hide the selected row
   reveal(target)
   $('events').focus()
-  return join(loss, target.id !== id && t('Showing #%', `${target.id}`))
+  return outcome
 }
 
 $('older').onclick = () => {

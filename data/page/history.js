@@ -57,11 +57,12 @@ export async function readBelow(bus, floor, count, {passes, topic}, signal) {
   }
   // The history goes on, or the backlog may have had to drop some of it.
   if (seen >= count || found.characters >= KEPT_CHARACTERS / 2) return found
-  const whole = new Backlog(0)
-  if (hasLoss)
-    keep(whole, await readReserve(bus, {...query, after: 0, before: found.floor ?? floor}))
-  for (const entry of found.entries) whole.add(entry)
-  return whole
+  if (!hasLoss) return Object.assign(found, {floor: 0})
+  // The reserve is left to the next call, because a bus at its subscriber limit refuses the stream.
+  if (seen > 0) return found
+  const reserve = new Backlog(0)
+  keep(reserve, await readReserve(bus, {...query, after: 0, before: floor}))
+  return reserve
 }
 
 // Resolves to about `count` `entries` from `start` on, which has `after` or `since`. The result also

@@ -97,6 +97,8 @@ Object.assign(GERMAN, {
     'Alle passenden gescheiterten Aufträge von % verwerfen, insgesamt %? Das lässt sich nicht rückgängig machen.',
   'at least %': 'mindestens %',
   '% of %': '% von %',
+  'Cancel this job? This cannot be undone.':
+    'Diesen Auftrag abbrechen? Das lässt sich nicht rückgängig machen.',
   'Discard failed jobs? This cannot be undone.':
     'Gescheiterte Aufträge verwerfen? Das lässt sich nicht rückgängig machen.',
   'Remove this from the schedule? This cannot be undone.':
@@ -766,6 +768,14 @@ function changeListed(action, jobs) {
   askIfDiscarding(action, jobs, () => changeJobs(action, bus, jobs))
 }
 
+// No list holds still for a finger, so another row may have moved under it just before the tap.
+function cancelTapped(job) {
+  const {bus} = view
+  ask(t('Cancel this job? This cannot be undone.'), `#${job.id}`, t('Cancel job'), () =>
+    changeJobs('cancel', bus, [job]),
+  )
+}
+
 // Resolves to the number of failed jobs that match, in words. No counter knows their topics.
 async function countFailed({bus, group, patterns}) {
   if (!patterns) {
@@ -994,12 +1004,15 @@ $('select-jobs').onchange = () => {
   for (const row of rows()) boxOf(row).checked = $('select-jobs').checked
   showTools()
 }
+let isTouched = false // not every browser gives a click its `pointerType`
+$('job-rows').onpointerdown = ({pointerType}) => (isTouched = pointerType === 'touch')
 $('job-rows').onclick = ({target}) => {
   const row = target.closest('tr')
   const {job} = row
   // A dialog returns the focus to where it was, and a click on a cell has put it nowhere.
   if (!row.contains(document.activeElement) && getSelection().isCollapsed) focusRow(row)
-  if (target.matches('.retry, .cancel')) changeListed(target.className, [job])
+  if (target.matches('.cancel') && isTouched && job.state !== 'failed') cancelTapped(job)
+  else if (target.matches('.retry, .cancel')) changeListed(target.className, [job])
   else if (target.closest('td:first-child')) showTools()
   else if (getSelection().isCollapsed || target.matches('.open')) openJob(job.id, job.group)
 }

@@ -34,7 +34,8 @@ function draftOf({bus, topic, type, retain, text}) {
     data,
     type: type === 'message' ? undefined : type,
     retain,
-    priority: jobPriority,
+    // Releases without priorities have stored whatever a publisher put into this member.
+    priority: Number.isInteger(jobPriority) ? jobPriority : undefined,
     ttlMs: expires ? ttlMs : undefined,
     meta: members.length > 0 ? `{${members.join()}}` : undefined,
   }

@@ -96,8 +96,15 @@ addEventListener('pointerover', ({target, pointerType}) =>
   pointAt(pointerType === 'touch' ? null : target),
 )
 addEventListener('pointerout', ({relatedTarget}) => relatedTarget || pointAt(null))
-for (const type of ['keydown', 'pointerdown'])
-  addEventListener(type, () => (usesKeyboard = type === 'keydown'), true)
+addEventListener('pointerdown', () => (usesKeyboard = false), true)
+// A shortcut such as Alt+Tab would hold the list for as long as the user works in another window.
+addEventListener(
+  'keydown',
+  ({key, altKey, ctrlKey, metaKey}) => {
+    usesKeyboard ||= !(altKey || ctrlKey || metaKey || key === 'Shift')
+  },
+  true,
+)
 addEventListener('resize', () => pointAt(null))
 addEventListener('focusout', releaseSoon)
 addEventListener('close', releaseSoon, true)

@@ -56,6 +56,30 @@ class HoldTest(RowsCase):
         self.page.run('document.getElementById("job-topic").focus()')
         self.wait_jobs(2, 3)
 
+    def test_a_shortcut_of_the_desktop_does_not_hold_the_rows(self):
+        self.begin(3)
+        self.open_page()
+        self.page.click("#job-rows tr:nth-child(3) input")
+        # Of Alt+Tab, the page gets only the first key.
+        self.page.command("Input.dispatchKeyEvent", type="rawKeyDown", key="Alt", modifiers=1)
+        self.take(1)
+        self.wait_jobs(2, 3)
+
+    def test_a_finger_confirms_the_job_that_it_cancels(self):
+        self.begin(3)
+        self.open_page()
+        place = self.page.hover("#job-rows .cancel")
+        self.look_away()
+        self.take(1)
+        self.wait_jobs(2, 3)
+        for kind, points in ("touchStart", [dict(zip("xy", place))]), ("touchEnd", []):
+            self.page.command("Input.dispatchTouchEvent", type=kind, touchPoints=points)
+        self.page.wait_text("#question-filter", "^#2$")
+        self.assertEqual(self.states(), "rww")
+        self.page.click("#confirmed")
+        self.page.wait_text("#outcome", r"\(#2\)$")
+        self.assertEqual(self.states(), "rcw")
+
     def test_the_schedule_holds_still(self):
         self.shell("for n in 1 2 3; do headway pub news tea$n 1 --in=${n}h --key=k$n; done")
         self.open_page()

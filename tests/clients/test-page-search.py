@@ -90,6 +90,24 @@ class SearchTest(SearchCase):
                 "#rows", rf"(?s)^\S+\s+battery.low\s+× 10\s.*\s+quiet\s+#{before + 10}$"
             )
 
+    def test_a_jump_shows_its_event_if_it_cannot_read_the_reserve(self):
+        self.shell("headway create news --ring-size=100 --max-subscribers=1")
+        self.shell("headway pub news battery.low 5 --principal=quiet")
+        self.count(2, 500)
+        self.open_page()
+        self.page.wait_text("#event-0", "#500$")
+        self.go_to("#450")
+        self.wait_selected(450)
+        self.page.wait_text("#reach", "max-subscribers")
+
+    def test_a_search_keeps_its_matches_if_it_cannot_read_the_reserve(self):
+        self.shell("headway create news --ring-size=400 --max-subscribers=1")
+        self.count(1, 600)
+        self.open_page()
+        self.filter_for('"300"')
+        self.wait_ids(300)
+        self.page.wait_text("#reach", "max-subscribers")
+
     def test_a_jump_says_that_the_filter_hides_its_event(self):
         self.publish_three()
         self.open_page()
@@ -211,6 +229,17 @@ class EventTest(SearchCase):
             priority=-3,
             _meta={"it's": {"n": [12345678901234567890]}, 'a"\\n': "$(exit 1) ü"},
         )
+
+    def test_text_in_the_place_of_the_priority_does_not_become_code(self):
+        """Releases without priorities have stored whatever a publisher put into that member."""
+        self.open_page()
+        text = json.dumps({"data": 1, "_meta": {"jobPriority": "print(42)"}}, separators=",:")
+        entry = json.dumps({"bus": "news", "topic": "a", "type": "message", "text": text})
+        for recipe in "headway", "curl", "gdbus", "python":
+            code = self.page.run(
+                f"import('./page/recipes.js').then(it => it.writeRecipe({recipe!r}, {entry}))"
+            )
+            self.assertNotIn("print", code)
 
     def test_an_event_that_is_too_long_for_an_argument_is_copied(self):
         self.assert_copies(["headway", "curl", "python"], data="it's 100%\n" * 20_000)
