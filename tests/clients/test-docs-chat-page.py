@@ -199,7 +199,35 @@ class Scenarios:
         for question in "😀" * 100_000, "1":
             self.call("ask", question)
         questions = [answer["question"] for answer in self.call("list")]
-        self.assertEqual(json.dumps(questions), json.dumps(["😀" * 999 + "…", "1"]))
+        self.assertEqual(json.dumps(questions), json.dumps(["😀" * 1000, "1"]))
+
+    def test_a_shortened_question_ends_with_a_whole_character(self):
+        self.start_chat()
+        self.worker.kill()
+        self.page.wait_text("form button", "Ask")
+        start = "x" * 999
+        for end in "👩\u200d👩\u200d👧", "e\u0301", "🇩🇪", "x":
+            self.call("ask", start + end)
+        self.call("ask", "1")
+        self.page.load(self.url)
+        self.page.wait_text("h3", f"^({start}… ){{3}}{start}x 1$")
+
+    def test_a_full_queue_is_a_refusal_and_no_outage(self):
+        self.start_chat()
+        self.worker.kill()
+        self.page.wait_text("form button", "Ask")
+        self.shell("headway set questions --keep-bytes=1048576")
+        url = f"127.0.0.1:{self.headwayd.port}/bus/questions/events"
+        curl = f"curl -fs --oauth2-bearer $(cat web.token) {url} --json @-"
+        # One topic cannot take all of the queue, so each filler has its own.
+        for size in 50_000, 2000, 1:
+            filler = f"""printf '{{"topic": "t{size}-%d", "data": "%{size}s"}}' $n"""
+            self.shell(f"n=0; while n=$((n + 1)); {filler} | {curl}; do :; done")
+        self.submit("Kept")
+        self.page.wait_text(
+            "[role=alert]", r"^\s*Too many questions are waiting. Try again later.$"
+        )
+        self.assert_field("Kept")
 
 
 @long

@@ -202,7 +202,7 @@ class Flood:
         listed = await self.site.call(FLOODER, "list")
         self.assertLess(len(json.dumps(listed)), 110_000)
         questions = [answer["question"] for answer in listed[-2:]]
-        self.assertEqual(questions, ["1" + " " * 998 + "…", "1" + " " * 99_999])
+        self.assertEqual(questions, ["1" + " " * 999, "1" + " " * 99_999])
 
     def flood(self, names, changes=None):
         self.start_chat(changes)

@@ -6,6 +6,12 @@ import { hasOpenRequest } from './permission.js';
 const LOST = 'No longer available';
 const INTERRUPTED = 'Interrupted. Some or all of this turn may have run.';
 
+/** The application cuts at a code point, which can be inside an emoji or before an accent. */
+function endWithEllipsis(text) {
+  const last = new Intl.Segmenter().segment(text).containing(text.length - 1);
+  return `${text.slice(0, last.index)}…`;
+}
+
 export class Answer {
   /** How the answer has ended, if it has. */
   end;
@@ -14,11 +20,11 @@ export class Answer {
   #state;
   #stop;
 
-  constructor({ question, id, topic, after }) {
+  constructor({ question, isShortened, id, topic, after }) {
     Object.assign(this, { topic, after });
     const article = document.querySelector('#answer').content.cloneNode(true);
     [this.#text, this.#state, this.#stop] = article.querySelectorAll('.text, output, button');
-    article.querySelector('h3').textContent = question;
+    article.querySelector('h3').textContent = isShortened ? endWithEllipsis(question) : question;
     this.#stop.onclick = () =>
       call('stop', id).then(
         () => (this.#stop.hidden = true),
