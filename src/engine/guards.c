@@ -95,7 +95,8 @@ ensure_stored (HwEngine *engine, const char *key, HwHandler *handler)
 /* --- Registering ---------------------------------------------------------------------------- */
 
 /* Guards with the same name stand in for each other. They must therefore have the same
- * patterns, or the topics of one of them could be left unguarded. */
+ * patterns, or the topics of one of them could be left unguarded. Two programs with the same
+ * derived name may still check different things, so those cannot run together at all. */
 static gboolean
 check_namesakes (HwEngine *engine, HwBus *bus, const HwHandlerOptions *options, GError **error)
 {
@@ -109,6 +110,11 @@ check_namesakes (HwEngine *engine, HwBus *bus, const HwHandlerOptions *options, 
       if (!info.is_guard || info.state > HW_HANDLER_SUSPENDED ||
           !g_str_equal (info.name, options->name))
         continue;
+      if (g_str_has_suffix (info.name, HW_DERIVED_NAME_SUFFIX) && info.origin != options->origin)
+        return HW_REFUSE (error, HW_ERROR_INVALID_OPTION,
+                          "the guard \"%s\" is already running; to run a second one with the same "
+                          "command and patterns, give each a name",
+                          info.name);
       if (!g_strv_equal (info.patterns, options->patterns != NULL ? options->patterns : all))
         return HW_REFUSE (error, HW_ERROR_INVALID_OPTION,
                           "the guard \"%s\" is running with other patterns; stop it "
@@ -220,12 +226,6 @@ on_handler_ended (HwEngine *engine, HwHandler *handler)
 
 /* --- Removing ------------------------------------------------------------------------------- */
 
-gboolean
-hw_guards_is_running (HwEngine *engine, HwBus *bus, const char *name)
-{
-  return find_latest (engine, bus, name, HW_HANDLER_SUSPENDED) != NULL;
-}
-
 /* @bus: (nullable). */
 static gboolean
 check_removal (HwEngine *engine, HwBus *bus, const char *bus_name, const char *name, GError **error)
@@ -239,7 +239,7 @@ check_removal (HwEngine *engine, HwBus *bus, const char *bus_name, const char *n
     return HW_REFUSE (error, HW_ERROR_INVALID_NAME,
                       "bus \"%s\" has no guard of that name; \"headway info %s\" lists its guards",
                       bus_name, bus_name);
-  return !hw_guards_is_running (engine, bus, name) ||
+  return find_latest (engine, bus, name, HW_HANDLER_SUSPENDED) == NULL ||
          HW_REFUSE (error, HW_ERROR_BUSY, "the guard %s is running; stop it first", name);
 }
 

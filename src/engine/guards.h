@@ -28,7 +28,6 @@ void hw_guards_commit (HwEngine *engine, HwHandler *handler, HwStoreDone done, g
 /* Returns: (transfer none) (nullable): the bus that has the guards of @name, even if it is closed
  * or does not exist yet. */
 HwBus *hw_guards_find_bus (HwEngine *engine, const char *name);
-gboolean hw_guards_is_running (HwEngine *engine, HwBus *bus, const char *name);
 /* Removes the guard @name, which must not be running. On success, @done is called as for
  * hw_guards_commit(). Errors: INVALID_NAME, NOT_AUTHORIZED, BUSY, UNAVAILABLE. */
 gboolean hw_guards_remove (HwEngine *engine,

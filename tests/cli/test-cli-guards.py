@@ -143,7 +143,7 @@ class Options(GuardCase):
             error = self.refuse(f"--timeout={text}", "--", "true")
             self.assertIn(f"needs a unit; write {int(text)}s or {int(text)}ms", error)
         for text in "1000", "30ms", "30s":
-            self.handle(f"--timeout={text}", "true")
+            self.handle(f"--timeout={text} --name={text}", "true")
 
     def test_rewrite_needs_the_pre_phase(self):
         self.assertIn("--phase=pre", self.refuse("--rewrite", "--", "true"))
@@ -246,7 +246,18 @@ class Restarts(GuardCase):
     def test_another_command_does_not_stand_in_for_a_guard_without_a_name(self):
         self.stop(self.handle("--timeout=1ms", "false"))
         self.handle("", "true")
-        self.assertRegex(self.deny(), "the guard false-[0-9a-f]+ is not running")
+        self.assertRegex(self.deny(), "the guard false-[0-9a-f]+.auto is not running")
+
+    def test_the_same_words_may_be_another_guard(self):
+        words = "handle", "b", "t.*", "--phase=pre", "--timeout=1ms", "--", "true"
+        first = self.start(*words)
+        first.wait_error("registered")
+        self.assertIn("give each a name", self.run_headway(*words, status=1)[1])
+        self.stop(first)
+        self.addCleanup(os.chdir, os.getcwd())
+        os.chdir(self.folder)
+        self.start(*words).wait_error("registered")
+        self.assertEqual(len(set(self.handlers("name"))), 2)
 
 
 class Stored(GuardCase):

@@ -3,6 +3,7 @@
 
 import contextlib
 import signal
+import time
 
 from daemon_harness import NO_RATES, PATIENCE, GLib, ask, main, wait_until
 from handler_client import (
@@ -121,7 +122,7 @@ class VerdictTest(GuardCase):
     def test_final_skips_no_guard(self):
         self.guard(reply=lambda call: call.answer("final"), priority=1)
         before, guard, after = (
-            self.guard(priority=priority, on_error=on_error)
+            self.guard(name=f"g{priority}", priority=priority, on_error=on_error)
             for priority, on_error in ((2, "continue"), (3, "deny"), (4, "continue"))
         )
         self.assert_denied("the guard's words", "t.deny")
@@ -148,7 +149,7 @@ class VerdictTest(GuardCase):
 
     def test_a_request_skips_only_its_own_guard(self):
         first = self.guard(reply=hold, priority=1, timeout_ms=MINUTE)
-        second = self.guard(priority=2)
+        second = self.guard(name="second", priority=2)
         outer = self.start_publish()
         request = GLib.Variant("t", first.wait().context["request"])
         denied = start_publish(first.client, "b", "t.deny", request=request)
@@ -402,6 +403,19 @@ class ScheduleTest(GuardCase):
         guard.wait(4)
         guard.reply = by_topic
         self.assert_logged(("t.first", 1))
+
+    def test_a_due_event_that_keeps_ending_its_guard_is_tried_ever_more_slowly(self):
+        self.absent_guard()
+        self.publish(**SOON)
+        began = time.monotonic()
+        for _ in range(5):
+            guard = self.guard(name="g", reply=hold, timeout_ms=MINUTE)
+            guard.wait()
+            guard.client.leave()
+        self.guard(name="g")
+        self.assert_logged(("t.a", 1))
+        self.assertGreater(time.monotonic() - began, 0.1 + 0.2 + 0.4 + 0.8 + 1.6)
+        self.assertIn('or exiting on an event with the topic "t.a"', self.daemon.errors())
 
     def test_a_denial_costs_a_recurring_event_one_occurrence(self):
         self.root.bus("b", "SetStorage", "(a{sv})", {"storage": DURABLE})

@@ -116,6 +116,15 @@ class Endings(GuardCase):
         self.assertEqual(lines, ["passed [None] passed passed passed"])
         self.assertEqual(self.handlers(), [])
 
+    def test_remove_is_done_before_a_program_exits_at_the_signal_closed(self):
+        self.host(
+            """
+            handler = guard()
+            handler.connect('closed', lambda *_: os._exit(0))
+            handler.remove()"""
+        )
+        self.assertEqual(self.handlers(), [])
+
     def test_remove_reports_why_it_fails(self):
         lines = self.host(
             f"""

@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Spaces out the attempts to publish a due event, a report or a row of an inbox on which a guard
+ * keeps timing out or crashing. Such an event waits instead of being denied, and would otherwise
+ * occupy the guard all the time. */
+#pragma once
+
+#include "engine/handlers/dispatcher.h"
+
+G_BEGIN_DECLS
+
+/* Notes that @guard has given no verdict on @event. */
+void hw_backoff_note_failure (HwHandlerSet *set,
+                              HwHandler *guard,
+                              const HwEvent *event,
+                              gint64 now_us);
+/* Notes that the handlers have decided on such an event of @principal. */
+void hw_backoff_reset (HwHandlerSet *set, const HwPrincipal *principal);
+gboolean hw_backoff_applies (const HwHandlerSet *set, const HwPrincipal *principal, gint64 now_us);
+
+G_END_DECLS
