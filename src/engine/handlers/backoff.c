@@ -11,6 +11,7 @@
 
 typedef struct
 {
+  guint guard; /* the hash of its name, which its successors have too */
   guint n_failures;
   gint64 delay_us;
   gint64 until_us;
@@ -34,6 +35,10 @@ hw_backoff_note_failure (HwHandlerSet *set, HwHandler *guard, const HwEvent *eve
   /* The events that were in progress behind the first one fail with it. */
   if (now_us < self->until_us)
     return;
+  /* The event that failed before has been cancelled or denied, or it would have come again. */
+  if (now_us > self->until_us + 3 * DELAY_MAX_US)
+    *self = (Backoff){ 0 };
+  self->guard = g_str_hash (hw_handler_get_info (guard).name);
   self->delay_us = CLAMP (2 * self->delay_us, DELAY_MIN_US, DELAY_MAX_US);
   self->until_us = now_us + self->delay_us;
   if (++self->n_failures == FAILURES_TO_LOG)
@@ -43,18 +48,32 @@ hw_backoff_note_failure (HwHandlerSet *set, HwHandler *guard, const HwEvent *eve
                hw_event_get_topic (event));
 }
 
-void
-hw_backoff_reset (HwHandlerSet *set, const HwPrincipal *principal)
+/* Returns: (transfer none) (nullable). */
+static const Backoff *
+find (const HwHandlerSet *set, const HwPrincipal *principal)
 {
-  if (set->backoffs != NULL)
+  return set->backoffs != NULL ? g_hash_table_lookup (set->backoffs, principal) : NULL;
+}
+
+/* During the delay, only later events that were already in progress can be accepted. They say
+ * nothing about the event that waits. */
+void
+hw_backoff_note_success (HwHandlerSet *set, const HwPrincipal *principal, gint64 now_us)
+{
+  const Backoff *self = find (set, principal);
+
+  if (self != NULL && now_us >= self->until_us)
     g_hash_table_remove (set->backoffs, principal);
 }
 
 gboolean
-hw_backoff_applies (const HwHandlerSet *set, const HwPrincipal *principal, gint64 now_us)
+hw_backoff_applies (const HwHandlerSet *set,
+                    HwHandler *handler,
+                    const HwPrincipal *principal,
+                    gint64 now_us)
 {
-  const Backoff *self =
-    set->backoffs != NULL ? g_hash_table_lookup (set->backoffs, principal) : NULL;
+  const Backoff *self = find (set, principal);
 
-  return self != NULL && now_us < self->until_us;
+  return self != NULL && now_us < self->until_us &&
+         self->guard == g_str_hash (hw_handler_get_info (handler).name);
 }

@@ -13,8 +13,12 @@ void hw_backoff_note_failure (HwHandlerSet *set,
                               HwHandler *guard,
                               const HwEvent *event,
                               gint64 now_us);
-/* Notes that the handlers have decided on such an event of @principal. */
-void hw_backoff_reset (HwHandlerSet *set, const HwPrincipal *principal);
-gboolean hw_backoff_applies (const HwHandlerSet *set, const HwPrincipal *principal, gint64 now_us);
+/* Notes that the handlers have accepted such an event of @principal. */
+void hw_backoff_note_success (HwHandlerSet *set, const HwPrincipal *principal, gint64 now_us);
+/* Whether such an event of @principal has to wait before it is put to @handler. */
+gboolean hw_backoff_applies (const HwHandlerSet *set,
+                             HwHandler *handler,
+                             const HwPrincipal *principal,
+                             gint64 now_us);
 
 G_END_DECLS
