@@ -44,6 +44,7 @@ import {
 
 const PAGE_JOBS = 50
 const PAGE_REQUESTS = 20 // headwayd examines a bounded part of the log, so a response may be empty
+const SELECTOR_IDS = 4096 // the most that headwayd accepts in one request
 const NAMED_JOBS = 5 // in the outcome of a change
 const TREND_ROUNDS = 120
 const CELL_CHARACTERS = 400
@@ -89,13 +90,22 @@ Object.assign(GERMAN, {
   'Retry all': 'Alle wiederholen',
   'Cancel all': 'Alle abbrechen',
   'Discard all': 'Alle verwerfen',
-  'Retry all jobs of % that match, on every page?':
-    'Alle passenden Aufträge von % wiederholen, auf allen Seiten?',
-  'Cancel all unfinished jobs of % that match, on every page?':
-    'Alle passenden unerledigten Aufträge von % abbrechen, auf allen Seiten?',
+  'Retry all failed jobs of % that match, % in total?':
+    'Alle passenden gescheiterten Aufträge von % wiederholen, insgesamt %?',
+  'Retry all retrying jobs of % that match now, % in total?':
+    'Alle passenden Aufträge von %, die auf einen neuen Versuch warten, jetzt wiederholen, insgesamt %?',
+  'Cancel all waiting jobs of % that match, % in total?':
+    'Alle passenden wartenden Aufträge von % abbrechen, insgesamt %?',
+  'Cancel all running jobs of % that match, % in total?':
+    'Alle passenden laufenden Aufträge von % abbrechen, insgesamt %?',
+  'Cancel all retrying jobs of % that match, % in total?':
+    'Alle passenden Aufträge von % abbrechen, die auf einen neuen Versuch warten, insgesamt %?',
+  'Cancel all unfinished jobs of % that match, % in total?':
+    'Alle passenden unerledigten Aufträge von % abbrechen, insgesamt %?',
   'Discard all failed jobs of % that match, % in total? This cannot be undone.':
     'Alle passenden gescheiterten Aufträge von % verwerfen, insgesamt %? Das lässt sich nicht rückgängig machen.',
-  'at least %': 'mindestens %',
+  'The search stopped at this number. Repeat the action for the remaining jobs.':
+    'Die Suche endete bei dieser Zahl. Wiederholen Sie die Aktion für die übrigen Aufträge.',
   '% of %': '% von %',
   'Cancel this job? This cannot be undone.':
     'Diesen Auftrag abbrechen? Das lässt sich nicht rückgängig machen.',
@@ -593,7 +603,8 @@ function turnTo(wanted) {
   $('schedule').hidden = wanted.state !== 'scheduled'
   $('job-table').hidden = !$('schedule').hidden
   for (const id of ['no-jobs', 'jobs-refusal', 'outcome']) write($(id), '')
-  $('job-topic').value = wanted.topic ?? ''
+  if ($('job-topic').value.trim() !== (wanted.topic ?? ''))
+    $('job-topic').value = wanted.topic ?? ''
   $('group').value = wanted.group ?? ''
   $('previous-jobs').disabled = !wanted.after
   $('next-jobs').disabled = true
@@ -776,45 +787,63 @@ function cancelTapped(job) {
   )
 }
 
-// Resolves to the number of failed jobs that match, in words. No counter knows their topics.
-async function countFailed({bus, group, patterns}) {
-  if (!patterns) {
-    const all = JSON.parse(await request(`${busPath(bus)}/groups`))
-    return number(
-      all.filter(({name}) => !group || name === group).reduce((sum, {failed}) => sum + failed, 0),
-    )
-  }
-  let count = 0
-  const query = {state: 'failed', topic: patterns, ...(group && {group})}
-  const hasMore = await scanJobs(bus, query, jobs => (count += jobs.length))
-  return hasMore ? t('at least %', count) : number(count)
+// The question before a change of all jobs that match, for each action and tab.
+const QUESTIONS = {
+  retry: {
+    failed: (...values) => t('Retry all failed jobs of % that match, % in total?', ...values),
+    retrying: (...values) =>
+      t('Retry all retrying jobs of % that match now, % in total?', ...values),
+  },
+  cancel: {
+    waiting: (...values) => t('Cancel all waiting jobs of % that match, % in total?', ...values),
+    running: (...values) => t('Cancel all running jobs of % that match, % in total?', ...values),
+    retrying: (...values) => t('Cancel all retrying jobs of % that match, % in total?', ...values),
+    all: (...values) => t('Cancel all unfinished jobs of % that match, % in total?', ...values),
+    failed: (...values) =>
+      t('Discard all failed jobs of % that match, % in total? This cannot be undone.', ...values),
+  },
 }
 
+// Returns the selectors that name exactly `jobs`.
+const selectByIds = jobs =>
+  [...new Set(jobs.map(job => job.group))].flatMap(group => {
+    const ids = jobs.filter(job => job.group === group).map(job => job.id)
+    return Array.from({length: Math.ceil(ids.length / SELECTOR_IDS)}, (_, index) => ({
+      group,
+      ids: ids.slice(index * SELECTOR_IDS, (index + 1) * SELECTOR_IDS),
+    }))
+  })
+
+// More jobs may match by the time of the answer, so the change names those that were counted.
 async function changeMany(action) {
   if (selection().length > 0) return changeListed(action, selection())
   const shown = view
   const {bus, state, group, patterns} = shown
+  const states = state === 'all' ? statesFor(action) : [state]
   // An older leader of a cluster bus does not know the member `postponed`.
-  const selector = {
-    states: state === 'all' ? statesFor(action) : [state],
-    group,
-    topics: patterns,
-    ...(state === 'retrying' && !view.hasOldLeader && {postponed: false}),
+  const skipsPostponed = state === 'retrying' && !shown.hasOldLeader
+  const query = {
+    state: states.join(),
+    ...(group && {group}),
+    ...(patterns && {topic: patterns}),
+    ...(skipsPostponed && {postponed: 0}),
   }
-  const question =
-    action === 'retry'
-      ? t('Retry all jobs of % that match, on every page?', bus)
-      : state === 'failed'
-        ? t(
-            'Discard all failed jobs of % that match, % in total? This cannot be undone.',
-            bus,
-            await countFailed(shown),
-          )
-        : t('Cancel all unfinished jobs of % that match, on every page?', bus)
-  if (shown !== view) return
-  ask(question, join(group, patterns?.join(' ')), $(`${action}-jobs`).textContent, () => {
+  const jobs = []
+  const hasMore = await scanJobs(bus, query, page =>
+    jobs.push(...page.map(({id, group}) => ({id, group}))),
+  )
+  if (shown !== view || $('confirm').open) return
+  const selectors = selectByIds(jobs).map(selector => ({
+    ...selector,
+    states,
+    ...(skipsPostponed && {postponed: false}),
+  }))
+  const question = QUESTIONS[action][state](bus, jobs.length)
+  const rest = t('The search stopped at this number. Repeat the action for the remaining jobs.')
+  const label = $(`${action}-jobs`).textContent
+  ask(hasMore ? `${question} ${rest}` : question, join(group, patterns?.join(' ')), label, () => {
     navigate({after: ''}, true)
-    changeSelected(action, bus, [selector])
+    changeSelected(action, bus, selectors, jobs)
   })
 }
 
@@ -991,8 +1020,13 @@ addEventListener(
 
 for (const tab of tabs) tab.onclick = () => navigate({state: tab.value, after: ''})
 $('group').onchange = () => navigate({group: $('group').value, after: ''})
-$('job-topic').onchange = $('job-topic').onsearch = () =>
-  navigate({topic: $('job-topic').value.trim(), after: ''})
+// The filter applies at each key, so that the buttons beside it act on the list that is shown.
+let isTyping = false // the keys of one edit share an entry in the browser's history
+$('job-topic').oninput = () => {
+  navigate({topic: $('job-topic').value.trim(), after: ''}, isTyping)
+  isTyping = true
+}
+$('job-topic').onchange = $('job-topic').onblur = () => (isTyping = false)
 $('previous-jobs').onclick = () => navigate({after: earlier.at(-1)})
 for (const action of ['retry', 'cancel'])
   $(`${action}-jobs`).onclick = () =>

@@ -61,12 +61,15 @@ function measureTop(element) {
   return top
 }
 
+// A side list would be cut off at the edge of its panel, so the whole panel shifts.
+const shiftedPartOf = list => (list.matches('ul') && list.closest('.panel')) || list
+
 // A card, a notice or a line of another row can appear above the row under the pointer. The list
 // then shifts by the same distance in the other direction.
 const anchor = new MutationObserver(() => {
   if (!pointed.row.checkVisibility()) return pointAt(null)
   pointed.shift += pointed.top - measureTop(pointed.row)
-  pointed.list.style.translate = `0 ${pointed.shift}px`
+  shiftedPartOf(pointed.list).style.translate = `0 ${pointed.shift}px`
 })
 
 function pointAt(target) {
@@ -75,13 +78,13 @@ function pointAt(target) {
   const list = row?.id === 'rows' ? row : row?.parentElement
   const shift = pointed && pointed.list === list ? pointed.shift : 0
   if (pointed && pointed.list !== list) {
-    pointed.list.style.translate = ''
+    shiftedPartOf(pointed.list).style.translate = ''
     releaseSoon()
   }
   pointed = row ? {list, row, shift, top: measureTop(row)} : null
   // The browser's own scroll anchoring would make up for the same distance again.
   document.body.style.overflowAnchor = row ? 'none' : ''
-  if (row?.matches('tr, #rows'))
+  if (row && !row.closest('dialog'))
     anchor.observe(document.body, {
       subtree: true,
       childList: true,
@@ -96,6 +99,17 @@ addEventListener('pointerover', ({target, pointerType}) =>
   pointAt(pointerType === 'touch' ? null : target),
 )
 addEventListener('pointerout', ({relatedTarget}) => relatedTarget || pointAt(null))
+// Choosing a bus or a group rearranges the page, and a panel that stayed behind would cover it.
+addEventListener(
+  'click',
+  ({target}) => {
+    if (!pointed || !target.closest('li > :first-child')) return
+    anchor.disconnect()
+    shiftedPartOf(pointed.list).style.translate = ''
+    pointed.shift = 0
+  },
+  true,
+)
 addEventListener('pointerdown', () => (usesKeyboard = false), true)
 // A shortcut such as Alt+Tab would hold the list for as long as the user works in another window.
 addEventListener(

@@ -102,6 +102,78 @@ class HoldTest(RowsCase):
         self.look_away()
         self.page.wait_text("#groups", r"(?s)^b\s.*Pause group\s+c\s.*Resume group$")
 
+    def test_a_new_card_does_not_move_the_groups(self):
+        self.begin(1)
+        self.shell("for name in a b; do headway group create photos $name; done")
+        self.shell("headway cancel photos --all")
+        self.open_page()
+        self.page.wait_text("#healthy", "No trouble with jobs")
+        self.look("light", 1000, 1500)
+        selector = "#groups li:nth-child(2) .switch"
+        place = self.page.hover(selector)
+        top = f"Math.round(document.querySelector({selector!r}).getBoundingClientRect().top)"
+        before = self.page.run(top)
+        self.shell("headway group pause photos thumbnails")
+        self.page.wait_text("#trouble", "paused")
+        self.assertEqual(self.page.run(top), before)
+        self.page.click_at(*place, 1)
+        self.page.wait_text("#groups .switch", "^Pause group Resume group Resume group$")
+
+
+class AllTest(RowsCase):
+    def assert_changes_counted(self, button, question, add_job, states):
+        self.open_page()
+        self.page.click(button)
+        self.page.wait_text("#question", question)
+        add_job()
+        self.page.click("#confirmed")
+        self.page.wait_text("#outcome", r": 2 \(#1 #2\)$")
+        self.assertEqual(self.states(), states)
+
+    def test_discard_all_spares_a_job_that_fails_after_the_question(self):
+        self.begin(3)
+        self.fail_jobs(2)
+        question = "^Discard all failed .* 2 in total"
+        self.assert_changes_counted("#cancel-jobs", question, lambda: self.fail_jobs(1), "ccf")
+
+    def test_retry_all_spares_a_job_that_fails_after_the_question(self):
+        self.begin(3)
+        self.fail_jobs(2)
+        question = "^Retry all failed .* 2 in total"
+        self.assert_changes_counted("#retry-jobs", question, lambda: self.fail_jobs(1), "wwf")
+
+    def test_cancel_all_names_the_state_and_spares_a_later_job(self):
+        self.begin(2)
+        question = "^Cancel all waiting .* 2 in total"
+        self.assert_changes_counted("#cancel-jobs", question, lambda: self.add_photos(3, 3), "ccw")
+
+    def test_cancel_all_takes_more_jobs_than_one_request_can_name(self):
+        self.begin(4100)
+        self.open_page()
+        self.page.click("#cancel-jobs")
+        self.page.click("#confirmed")
+        self.page.wait_text("#outcome", r"discarded: 4\D?100 \(")
+
+    def test_the_topic_filter_applies_while_it_is_typed(self):
+        self.begin(2)
+        self.shell("headway pub photos video.new 1")
+        self.open_page()
+        self.page.click("#job-topic")
+        self.page.type("video")
+        self.wait_jobs(3)
+
+    def test_a_phone_cancels_a_job_in_its_dialog_or_by_its_box(self):
+        self.begin(3)
+        self.open_page()
+        self.look("light", 360, 740)
+        self.page.click("#job-rows tr:nth-child(3) input")
+        self.page.click("#cancel-jobs")
+        self.wait_jobs(1, 2)
+        self.page.click("#job-rows .open")
+        self.page.click("#cancel-job")
+        self.page.wait_text("#job-state", "cancelled")
+        self.assertEqual(self.states(), "cwc")
+
 
 class TruthTest(RowsCase):
     def test_a_job_that_is_opened_by_its_id_shows_every_group(self):
