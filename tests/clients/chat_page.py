@@ -46,6 +46,19 @@ class PageCase(ChatCase):
         self.wait_requests_settled()
         self.page.click(f"#requests [name={name}]:enabled")
 
+    def aim_at_stop(self, row="last-child"):
+        """Returns the place of a stop button, once it accepts clicks."""
+        self.page.hover("form button")
+        place = self.page.hover(f"#stops p:{row} button")
+        # The event of a scroll comes with the next frame.
+        self.page.run("new Promise(requestAnimationFrame)")
+        self.page.wait_text("#stops:not([aria-busy])", "Stop")
+        return place
+
+    def press_stop(self):
+        """Stops the last unfinished answer."""
+        self.page.click_at(*self.aim_at_stop(), 1)
+
     def ask(self, count):
         self.page.wait_text("form button", "Ask")
         before = self.page.run("document.querySelectorAll('article').length")

@@ -20,6 +20,8 @@ CLICK_AT_ONCE = """{
 
 
 class Scenarios:
+    settings = {"max-buses": 20}  # so that a test can reach the quota
+
     def assert_states(self, *states):
         self.page.wait_text("article output", f"^{' '.join(states)}$")
 
@@ -69,6 +71,56 @@ class Scenarios:
             self.decide("deny")
         self.page.wait_text(".text", "^1 Not pushed. 1 2 Not pushed.$")
 
+    def test_stop_stays_under_the_pointer(self):
+        self.start_chat()
+        self.ask_and_hold(20)
+        self.ask_and_hold(100_000)
+        place = self.aim_at_stop()
+        self.call("ask", "1 push" + " word" * 2000)  # as another tab does
+        self.release()
+        self.assert_states("Done", "Writing", WAITS)
+        self.page.click_at(*place, 1)
+        self.assert_states("Done", "Stopped", WAITS)
+
+    def test_a_click_on_a_stop_button_that_has_just_moved_is_ignored(self):
+        self.start_chat()
+        self.open_two_requests()
+        self.page.run(
+            """new MutationObserver(() => document.querySelector('#stops button')?.click())
+            .observe(document.querySelector('#stops'), {childList: true})"""
+        )
+        self.decide("deny")
+        self.assert_states("Done", WAITS)
+        self.decide("deny")
+        self.assert_states("Done", "Done")
+        self.assertEqual(self.page.requests("/api/stop"), [])
+
+    def test_the_notice_of_a_failed_stop_goes_when_the_answer_has_stopped(self):
+        self.start_chat()
+        for retry in self.press_stop, lambda: self.shell("headway cancel questions --all"):
+            self.ask_and_hold(30)
+            self.app.kill()
+            self.press_stop()
+            self.page.wait_text("#notice", "may still be running")
+            self.start_app()
+            retry()
+            self.assert_shows("Stopped", 10)
+            self.page.wait_text("#notice", "^$")
+
+    def test_a_quota_on_buses_is_a_refusal_and_no_outage(self):
+        self.start_chat()
+        self.page.wait_text("form button", "Ask")
+        url = f"127.0.0.1:{self.headwayd.port}/bus/answers.$n"
+        create = f"curl -fs --oauth2-bearer $(cat web.token) -X PUT {url} --json {{}}"
+        self.shell(f"n=0; while n=$((n + 1)); {create}; do :; done")
+        self.page.command("Network.clearBrowserCookies")  # makes this a new user
+        self.submit("Kept")
+        self.page.wait_text("#notice", "^The chat has no room")
+        self.assert_field("Kept")
+        self.page.load(self.url)
+        self.page.wait_text("#error", "The chat has no room")
+        self.assertEqual(self.page.text("#outage"), "")
+
     def test_a_refusal_gives_its_reason_and_keeps_the_question(self):
         self.start_chat()
         self.worker.kill()
@@ -86,8 +138,9 @@ class Scenarios:
         self.page.wait_text("#notice", "^You have 10 unanswered questions")
         self.assert_field("The eleventh")
         self.assert_states(*["Waiting"] * 10)
-        self.page.click("article:last-child button")
+        self.press_stop()
         self.assert_states(*["Waiting"] * 9, "Stopped")
+        self.assertEqual(self.page.text("#notice"), "")
         self.page.press("Enter")
         self.page.wait_text("article:last-child h3", "^The eleventh$")
         self.assert_field("")
@@ -120,7 +173,7 @@ class Scenarios:
         self.assert_states("Writing", "Done", "Writing")
         self.assertEqual(self.page.text("#requests"), "")
         self.assertEqual(len(self.page.requests("/events")), 2)  # one for each load
-        self.page.click("article:last-child button")
+        self.press_stop()
         self.assert_states("Writing", "Done", "Stopped")
         self.release()
         self.page.wait_text(".text", f"^{counted(30)} 1 Pushed. {counted(10)}$")
@@ -139,7 +192,7 @@ class Scenarios:
         self.assert_field("Kept")
         self.start_app()
         self.page.wait_text("#outage", "^$")
-        self.page.click("article:last-child button")
+        self.press_stop()
         self.assert_states("Writing", "Done", "Stopped")
         self.page.load(self.url)
         self.page.wait_text("h3", "^Count to 30 Count to 20$")

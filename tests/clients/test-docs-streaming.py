@@ -58,7 +58,7 @@ class Scenarios:
     def test_the_stop_button_stops_the_model(self):
         self.start_chat()
         self.ask(ENDLESS)
-        self.page.click("article button")
+        self.press_stop()
         self.page.wait_text("output", "^Stopped$")
         self.ask(5)
         self.assert_shows("Done", 5)
@@ -75,7 +75,7 @@ class Scenarios:
         self.worker.kill()
         self.page.click("form button")
         self.page.wait_text("output", "^Waiting$")
-        self.page.click("article button")
+        self.press_stop()
         self.page.wait_text("output", "^Stopped$")
 
     def test_the_answers_of_an_expired_bus_are_unavailable(self):

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 // Shows one question of the chat in docs/streaming.md, with its answer.
-import { call, notify } from './api.js';
 import { hasOpenRequest } from './permission.js';
+import { addStopButton } from './stop.js';
 
 const LOST = 'No longer available';
 const INTERRUPTED = 'Interrupted. Some or all of this turn may have run.';
@@ -18,18 +18,15 @@ export class Answer {
   #runs = new Map(); // the text so far, by topic
   #text;
   #state;
-  #stop;
+  #endStopButton;
 
   constructor({ question, isShortened, id, topic, after }) {
     Object.assign(this, { topic, after });
     const article = document.querySelector('#answer').content.cloneNode(true);
-    [this.#text, this.#state, this.#stop] = article.querySelectorAll('.text, output, button');
-    article.querySelector('h3').textContent = isShortened ? endWithEllipsis(question) : question;
-    this.#stop.onclick = () =>
-      call('stop', id).then(
-        () => (this.#stop.hidden = true),
-        (error) => notify(`The answer may still be running. ${error.message}`),
-      );
+    const title = isShortened ? endWithEllipsis(question) : question;
+    [this.#text, this.#state] = article.querySelectorAll('.text, output');
+    article.querySelector('h3').textContent = title;
+    this.#endStopButton = addStopButton(id, title);
     document.querySelector('#answers').append(article);
   }
 
@@ -45,7 +42,7 @@ export class Answer {
   }
 
   update({ type, topic, data }) {
-    if (type.startsWith('job_')) this.#stop.hidden = true;
+    if (type.startsWith('job_')) this.#endStopButton();
     if (this.end) return;
     if (type === 'message') {
       const text = typeof data === 'string' ? data : ''; // hides the output of tools

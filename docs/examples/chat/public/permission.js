@@ -1,22 +1,11 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 // Shows the requests of the user's agents, as docs/agents.md describes.
 import { call, notify } from './api.js';
+import { guardClicks } from './clicks.js';
 
-const SETTLE_MS = 600;
 const list = document.querySelector('#requests');
 const openRows = new Map(); // by topic
-let settling;
-
-/** A click just after the rows have appeared or moved was meant for what was there before. */
-function ignoreClicksBriefly() {
-  list.setAttribute('aria-busy', 'true');
-  clearTimeout(settling);
-  settling = setTimeout(() => list.removeAttribute('aria-busy'), SETTLE_MS);
-}
-
-list.addEventListener('scroll', ignoreClicksBriefly);
-window.addEventListener('resize', ignoreClicksBriefly);
-document.addEventListener('visibilitychange', ignoreClicksBriefly);
+const ignoreClicksBriefly = guardClicks(list);
 
 async function decide(row, name, topic) {
   if (list.hasAttribute('aria-busy')) return;
