@@ -42,17 +42,12 @@ guint hw_rules_get_size (const HwRules *self);
  * @self: HwRules
  * @names: of the caller, as in HwStanding
  * @bus: a name, or `*` for all buses together
- * @maker: the creator of the bus, if that is a user; HW_UID_NOBODY: there is no such bus
  * @reach: (out): the caller frees its patterns
  *
  * Says what the rules allow, from its arguments alone. engine/rights.c cuts that down for tokens.
  */
-void hw_rules_decide (gconstpointer self,
-                      const char *const *names,
-                      HwVerb verb,
-                      const char *bus,
-                      guint32 maker,
-                      HwReach *reach);
+void hw_rules_decide (
+  gconstpointer self, const char *const *names, HwVerb verb, const char *bus, HwReach *reach);
 
 /* Whether @names are of root or of @owner, who may do everything without a rule. */
 gboolean hw_rules_is_owner (const char *const *names, guint32 owner);

@@ -112,8 +112,8 @@ check_event (Pending *self, GError **error)
   g_autoptr (HwEvent) event = create_event (self, error);
 
   return event != NULL &&
-         hw_engine_check_publish (self->call->door->engine, &self->call->peer->caller, self->bus,
-                                  hw_event_get_topic (event), error);
+         hw_engine_check_topic (self->call->door->engine, &self->call->peer->caller,
+                                HW_VERB_PUBLISH, self->bus, hw_event_get_topic (event), error);
 }
 
 static void

@@ -151,7 +151,7 @@ may (const HwRights *rights,
      const char *const *patterns)
 {
   return hw_rights_check_topics (rights, &(HwCaller){ .standing = holder->standing }, verb,
-                                 log->name, log->creator, patterns, NULL);
+                                 log->name, patterns, NULL);
 }
 
 static gboolean

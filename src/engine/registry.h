@@ -40,7 +40,7 @@ typedef void (*HwBusReady) (HwBus *bus, const GError *error, gpointer user_data)
 
 /**
  * hw_engine_create:
- * @caller: its user becomes the creator, who may do everything there (decision 2)
+ * @caller: the bus counts toward the quotas of its account
  * @options: (nullable): NULL for the defaults
  *
  * Creates a bus and answers when its first ids are safe. While an old bus of that name drains, the

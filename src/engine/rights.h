@@ -31,12 +31,8 @@ typedef enum
 } HwRight;
 
 /* hw_rules_decide() of access/. */
-typedef void (*HwDecide) (gconstpointer rules,
-                          const char *const *names,
-                          HwVerb verb,
-                          const char *bus,
-                          guint32 maker,
-                          HwReach *reach);
+typedef void (*HwDecide) (
+  gconstpointer rules, const char *const *names, HwVerb verb, const char *bus, HwReach *reach);
 
 /**
  * HwRights:
@@ -116,28 +112,24 @@ gboolean hw_grant_is_about (const HwGrant *grant, const char *bus);
 /* Adds to @reach what @self allows. */
 void hw_grant_widen (const HwGrant *self, HwVerb verb, const char *bus, HwReach *reach);
 
-/* @maker: the user who has made @bus, or HW_UID_NOBODY. Returns: valid until the next call for the
- * same standing. */
-const HwReach *hw_rights_ask (
-  const HwRights *self, const HwCaller *caller, HwVerb verb, const char *bus, guint32 maker);
+/* Returns: valid until the next call for the same standing. */
+const HwReach *hw_rights_ask (const HwRights *self,
+                              const HwCaller *caller,
+                              HwVerb verb,
+                              const char *bus);
 /* Whether @self has every topic that @pattern matches, which may be a topic. */
 gboolean hw_reach_covers (const HwReach *self, const char *pattern);
 
 /* HW_N_VERBS: any verb is enough. */
 HwVerb hw_right_get_verb (HwRight right);
 /* FALSE with NOT_AUTHORIZED. */
-gboolean hw_rights_check (const HwRights *self,
-                          const HwCaller *caller,
-                          HwRight right,
-                          const char *bus,
-                          guint32 maker,
-                          GError **error);
+gboolean hw_rights_check (
+  const HwRights *self, const HwCaller *caller, HwRight right, const char *bus, GError **error);
 /* The same for one topic or pattern. @topic: (nullable): NULL: every topic. */
 gboolean hw_rights_check_topic (const HwRights *self,
                                 const HwCaller *caller,
                                 HwVerb verb,
                                 const char *bus,
-                                guint32 maker,
                                 const char *topic,
                                 GError **error);
 /* The same for all of @topics, (nullable), of which none stands for every topic. */
@@ -145,7 +137,6 @@ gboolean hw_rights_check_topics (const HwRights *self,
                                  const HwCaller *caller,
                                  HwVerb verb,
                                  const char *bus,
-                                 guint32 maker,
                                  const char *const *topics,
                                  GError **error);
 

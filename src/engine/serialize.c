@@ -108,7 +108,7 @@ hw_caller_export (const HwCaller *self,
 
   for (guint verb = 0; verb < HW_N_VERBS && !self->may_all; verb++)
     {
-      const HwReach *reach = hw_rights_ask (rights, self, verb, log->name, log->creator);
+      const HwReach *reach = hw_rights_ask (rights, self, verb, log->name);
 
       g_variant_builder_add (&reaches, "(b@as)", reach->is_all,
                              g_variant_new_strv ((const char *const *) reach->patterns,

@@ -346,8 +346,8 @@ check_draft (HwHttpRequest *request, const Draft *draft, GError **error)
       return FALSE;
     }
   return hw_topic_check (draft->topic, strlen (draft->topic), error) &&
-         hw_engine_check_publish (request->context->engine, &request->caller,
-                                  request->bus_name->str, draft->topic, error);
+         hw_engine_check_topic (request->context->engine, &request->caller, HW_VERB_PUBLISH,
+                                request->bus_name->str, draft->topic, error);
 }
 
 void

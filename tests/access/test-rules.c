@@ -23,7 +23,7 @@ may (const HwRules *rules, const char *names, HwVerb verb, const char *bus, cons
   HwReach reach;
   gboolean is_allowed;
 
-  hw_rules_decide (rules, (const char *const *) list, verb, bus, 1000, &reach);
+  hw_rules_decide (rules, (const char *const *) list, verb, bus, &reach);
   is_allowed = topic != NULL ? hw_reach_covers (&reach, topic) : reach.is_all;
   g_strfreev (reach.patterns);
   return is_allowed;
@@ -73,11 +73,10 @@ test_table (void)
     { "uid:9", HW_VERB_MANAGE, "jobs", NULL, FALSE },
     { "uid:9", HW_VERB_WORK, "news", "a", FALSE },
     { "uid:8 group:engineers", HW_VERB_WORK, "plant", NULL, TRUE },
-    /* Without a rule: root, headwayd's own user, and the maker of the bus. */
+    /* Without a rule: root and headwayd's own user. */
     { "uid:0", HW_VERB_MANAGE, "*", NULL, TRUE },
     { "uid:990", HW_VERB_MANAGE, "other", NULL, TRUE },
-    { "uid:1000 user:alice", HW_VERB_MANAGE, "other", NULL, TRUE },
-    { "uid:10000", HW_VERB_MANAGE, "other", NULL, FALSE },
+    { "uid:9900", HW_VERB_MANAGE, "other", NULL, FALSE },
     /* A sandboxed application has no user, and its own buses. */
     { "app:org.example.Player", HW_VERB_MANAGE, "org.example.Player", NULL, TRUE },
     { "app:org.example.Player", HW_VERB_SUBSCRIBE, "org.example.Player.two", "a", TRUE },

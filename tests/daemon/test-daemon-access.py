@@ -151,6 +151,20 @@ class ClosedTest(AccessCase):
         self.create_buses()
         self.assertEqual(self.ask_as(daemon, NOBODY), dict.fromkeys(CALLS, "ok"))
 
+    def test_creating_a_bus_grants_nothing(self) -> None:
+        self.run_system("uid:1 manage made", "uid:1 publish,subscribe,manage plant")
+        user, connection = self.client_of(1), self.unix_of(1)
+        user.create("made")
+        self.assert_refused("NotAuthorized", user.publish, "made")
+        self.assertEqual(ask(connection, "POST", "/bus/plant/events", {"topic": "a", "data": 1})[0], 200)
+        with contextlib.closing(self.get("/bus/plant/events", self.unix_of(1))) as stream:
+            self.assertEqual(stream.status, 200)
+            self.change_rules()
+            self.root.publish("plant")
+            self.assert_closed(stream, "access")
+        self.assert_refused("NotAuthorized", user.publish, "plant")
+        self.assertEqual([ask(connection, *request)[0] for request in (("GET", "/bus/plant/log"), ("DELETE", "/bus/made"))], [403, 403])
+
     def test_a_refusal_is_counted_and_logged_without_its_topic(self) -> None:
         daemon = self.run_system("uid:1 publish plant a.*")
         self.create_buses()

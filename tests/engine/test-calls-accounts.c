@@ -191,12 +191,8 @@ test_a_reader_pays_for_the_new_data_that_waits_for_it (void)
 }
 
 static void
-allow_one (gconstpointer name,
-           const char *const *names,
-           HwVerb verb,
-           const char *bus,
-           guint32 maker,
-           HwReach *reach)
+allow_one (
+  gconstpointer name, const char *const *names, HwVerb verb, const char *bus, HwReach *reach)
 {
   reach->is_all = g_str_equal (names[0], name);
 }

@@ -34,12 +34,8 @@ change_at_once (
 }
 
 static void
-allow_all (gconstpointer rules,
-           const char *const *names,
-           HwVerb verb,
-           const char *bus,
-           guint32 maker,
-           HwReach *reach)
+allow_all (
+  gconstpointer rules, const char *const *names, HwVerb verb, const char *bus, HwReach *reach)
 {
   reach->is_all = TRUE;
 }

@@ -186,12 +186,7 @@ test_numbers (void)
 /* Everybody may manage every bus but not all buses, and read as many topics as a filter cannot
  * have. */
 static void
-decide (gconstpointer rules,
-        const char *const *names,
-        HwVerb verb,
-        const char *bus,
-        guint32 maker,
-        HwReach *reach)
+decide (gconstpointer rules, const char *const *names, HwVerb verb, const char *bus, HwReach *reach)
 {
   *reach = (HwReach){ .is_all = verb == HW_VERB_MANAGE && strcmp (bus, "*") != 0 };
   if (verb != HW_VERB_SUBSCRIBE)

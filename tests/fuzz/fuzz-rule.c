@@ -30,7 +30,7 @@ LLVMFuzzerTestOneInput (const uint8_t *data, size_t size)
     {
       HwReach reach;
 
-      hw_rules_decide (rules, names, verb, "plant", HW_UID_NOBODY, &reach);
+      hw_rules_decide (rules, names, verb, "plant", &reach);
       if (!reach.is_all && reach.patterns == NULL)
         continue;
       g_assert_true (is_rule && (strstr (line, hw_verb_names[verb]) != NULL ||

@@ -387,12 +387,8 @@ list (Model *self, guint group)
 /* --- The greedy user ------------------------------------------------------------------------- */
 
 static void
-allow_all_but_managing (gconstpointer rules,
-                        const char *const *names,
-                        HwVerb verb,
-                        const char *bus,
-                        guint32 maker,
-                        HwReach *reach)
+allow_all_but_managing (
+  gconstpointer rules, const char *const *names, HwVerb verb, const char *bus, HwReach *reach)
 {
   reach->is_all = verb != HW_VERB_MANAGE;
 }

@@ -146,12 +146,8 @@ test_close_gives_up_on_slow_reports (void)
 }
 
 static void
-allow_all (gconstpointer rules,
-           const char *const *names,
-           HwVerb verb,
-           const char *bus,
-           guint32 maker,
-           HwReach *reach)
+allow_all (
+  gconstpointer rules, const char *const *names, HwVerb verb, const char *bus, HwReach *reach)
 {
   reach->is_all = TRUE;
 }

@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "store/marks.h"
+#include "store/records.h"
 
 #include <fcntl.h>
 #include <glib/gstdio.h>
@@ -186,6 +187,19 @@ test_restore_brings_everything (void)
                       hw_bus_options_get (&options, spec));
   g_assert_cmpuint (bus->log->creator, ==, 1234);
   g_assert_cmpstr (bus->log->epoch, ==, epoch);
+  test_life_end (&life);
+}
+
+static void
+test_creator_is_read_without_its_flag (void)
+{
+  TestLife life = test_life_new ();
+  g_autofree char *options = hw_bus_options_to_text (&life.table->limits.bus);
+  g_autofree char *text = g_strdup_printf ("1 0 epoch %u 5 %s", 0x80000000u | 1234, options);
+  HwBusRecord record = { 0 };
+
+  g_assert_true (hw_bus_record_parse (&record, text));
+  g_assert_cmpuint (record.creator, ==, 1234);
   test_life_end (&life);
 }
 
@@ -537,6 +551,8 @@ main (int argc, char **argv)
   g_test_add_func ("/state-store/end/that-cannot-be-written-leaves-the-blocks",
                    test_end_that_cannot_be_written_leaves_the_blocks);
   g_test_add_func ("/state-store/restore/brings-everything", test_restore_brings_everything);
+  g_test_add_func ("/state-store/restore/creator-without-its-flag",
+                   test_creator_is_read_without_its_flag);
   g_test_add_func ("/state-store/forget/leaves-the-mark", test_closed_bus_leaves_its_mark);
   g_test_add_func ("/state-store/forget/is-on-disk-soon", test_close_is_on_disk_soon);
   g_test_add_func ("/state-store/durable/closed-ones-stay-away",

@@ -247,12 +247,8 @@ test_values_wait_while_their_principal_restores_others (void)
 }
 
 static void
-allow_everything (gconstpointer rules,
-                  const char *const *names,
-                  HwVerb verb,
-                  const char *bus,
-                  guint32 maker,
-                  HwReach *reach)
+allow_everything (
+  gconstpointer rules, const char *const *names, HwVerb verb, const char *bus, HwReach *reach)
 {
   reach->is_all = verb == HW_VERB_PUBLISH;
 }

@@ -422,8 +422,8 @@ check_permission (const HwJobQuery *self,
   const HwLog *log = self->groups->log;
 
   if (hw_query_is_tracked (self, group))
-    return hw_rights_check (rights, &caller, HW_RIGHT_TRACK, log->name, log->creator, error);
-  return hw_rights_check_topics (rights, &caller, HW_VERB_WORK, log->name, log->creator,
+    return hw_rights_check (rights, &caller, HW_RIGHT_TRACK, log->name, error);
+  return hw_rights_check_topics (rights, &caller, HW_VERB_WORK, log->name,
                                  group != NULL ? group->options.topics : NULL, error);
 }
 

@@ -162,7 +162,7 @@ may_track (const HwJobQuery *self, HwOrigin origin)
   return !hw_standing_is_later (self->standing, origin.published_ms) &&
          hw_reach_covers (hw_rights_ask (self->selection.rights,
                                          &(HwCaller){ .standing = self->standing }, HW_VERB_TRACK,
-                                         log->name, log->creator),
+                                         log->name),
                           origin.topic);
 }
 

@@ -8,21 +8,19 @@
 #include "engine/handlers/private.h"
 
 /* Updates the cached answer to whether the owner of @handler may manage its bus. The answer becomes
- * outdated when the access rules change, or when a bus that did not exist at the time of the
- * registration gets its creator. */
+ * outdated when the access rules change. */
 static void
 review_permission (HwHandler *handler)
 {
   const HwRights *rights = handler->dispatcher->rights;
-  const HwLog *log = handler->bus->log;
   const HwCaller owner = { .standing = handler->standing, .may_all = handler->standing == NULL };
   HwManagePermission *known = &handler->manage;
 
-  if (known->is_known && known->generation == rights->generation && known->creator == log->creator)
+  if (known->is_known && known->generation == rights->generation)
     return;
-  *known = (HwManagePermission){ TRUE, rights->generation, log->creator };
+  *known = (HwManagePermission){ TRUE, rights->generation };
   known->is_granted =
-    hw_rights_check (rights, &owner, HW_RIGHT_DECIDE, log->name, log->creator, NULL);
+    hw_rights_check (rights, &owner, HW_RIGHT_DECIDE, handler->bus->log->name, NULL);
 }
 
 static gint64

@@ -589,7 +589,7 @@ hw_log_set_creator (HwLog *self, guint32 creator)
 
   hw_usage_refund (&self->usage, self->usage.creator, snapshot);
   self->creator = creator;
-  self->usage.creator = creator & ~HW_CREATOR_WITHOUT_RIGHTS;
+  self->usage.creator = creator;
   hw_usage_charge (&self->usage, self->usage.creator, snapshot);
 }
 

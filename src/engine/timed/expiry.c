@@ -170,7 +170,7 @@ may_publish (const Expiry *self, const HwRights *rights)
   const HwLog *log = self->expiries->bus->log;
 
   return (caller->standing == NULL || caller->standing->validity == HW_VALID) &&
-         hw_rights_check_topic (rights, caller, HW_VERB_PUBLISH, log->name, log->creator,
+         hw_rights_check_topic (rights, caller, HW_VERB_PUBLISH, log->name,
                                 hw_event_get_topic (self->value), NULL);
 }
 

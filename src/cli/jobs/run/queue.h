@@ -3,7 +3,7 @@
  *
  * A queue of commands is a bus with one group, together with the directory NAME@EPOCH that holds
  * its records. The directory also proves that `headway run` created the bus. A bus without such a
- * directory is not used, because whoever created it has every permission on it. */
+ * directory is not used, because it can hold commands that somebody else has queued. */
 #pragma once
 
 #include "cli/cli.h"
