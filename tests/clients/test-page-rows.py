@@ -108,7 +108,7 @@ class HoldTest(RowsCase):
         self.shell("headway cancel photos --all")
         self.open_page()
         self.page.wait_text("#healthy", "No trouble with jobs")
-        self.look("light", 1000, 1500)
+        self.page.click("#to-events")  # where the cards are tall, and the groups are below them
         selector = "#groups li:nth-child(2) .switch"
         place = self.page.hover(selector)
         top = f"Math.round(document.querySelector({selector!r}).getBoundingClientRect().top)"
@@ -118,6 +118,8 @@ class HoldTest(RowsCase):
         self.assertEqual(self.page.run(top), before)
         self.page.click_at(*place, 1)
         self.page.wait_text("#groups .switch", "^Pause group Resume group Resume group$")
+        self.look_away()
+        harness.wait_for(lambda: self.page.run(top) > before, "the groups to make room")
 
 
 class AllTest(RowsCase):
