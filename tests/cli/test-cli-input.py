@@ -92,6 +92,31 @@ class Input(Case):
         writer.process.stdin.flush()
         self.assertEqual(writer.wait_exit(), 2)
 
+    def test_a_string_argument_is_published_exactly(self):
+        texts = [
+            "-",
+            "--",
+            "--retain",
+            "-5",
+            "",
+            BOM + "a",
+            "a\r\n",
+            " a ",
+            "a\1b\1c\1d\1",
+            "\ufffd",
+        ]
+        for text in texts:
+            self.run_headway("pub", "b", "t", "--string", "--", text, stdin="other input")
+        self.assertEqual(self.data(), texts)
+
+    def test_a_string_that_would_change_is_not_published(self):
+        self.run_headway("create", "b")
+        error = self.run_headway("pub", "b", "t", "--string", "-", stdin="text", status=2)[1]
+        self.assertIn('omit "-" to read standard input', error)
+        self.run_headway("pub", "b", "t", "--string", stdin=b"caf\xe9\n", status=2)
+        self.run_headway("pub", "b", "t", "--string", b"caf\xe9", status=2)
+        self.assertEqual(self.data(), [])
+
     def test_negative_numbers(self):
         self.run_headway("pub", "b", "t", "-5")
         self.run_headway("pub", "b", "-1", "-0.5e1", "--client", "-7")

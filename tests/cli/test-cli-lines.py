@@ -18,7 +18,7 @@ class Lines:
     """What holds over D-Bus and over HTTP."""
 
     def test_lines(self):
-        out, err = self.run_headway("pub", "demo", "log", "--lines", stdin=b'one\n\n"\\\r\nbad \xff\nlast')
+        out, err = self.run_headway("pub", "demo", "log", "--lines", stdin=b'one\n\n"\\\r\nbad \xff\nlast', status=1)
         self.assertEqual(out, "1-5 5\n")
         self.assertIn("1 byte was not valid UTF-8", err)
         events = self.data("demo", 5)
@@ -37,7 +37,7 @@ class Lines:
         program.wait_error("--split-cr")
         self.feed(program, b"\r3%\n")
         program.process.stdin.close()
-        self.assertEqual((program.wait_exit(), len(program.err)), (0, 3))
+        self.assertEqual((program.wait_exit(), len(program.err)), (1, 3))
         self.assertEqual(self.data("demo", 4)[3], "1%\r2%\r3%")
         self.assertEqual(self.run_headway("pub", "demo", "t", "--lines", stdin="a\r\n")[1], "")
         self.assertIn("--split-cr", self.run_headway("pub", "demo", "t", "--lines", stdin="a\rb")[1])

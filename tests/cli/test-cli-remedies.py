@@ -57,14 +57,13 @@ class Remedies(Case):
     def test_input_that_is_not_utf8(self) -> None:
         self.run_headway("create", "b")
         for data in b'"caf\xe9"', b"caf\xe9", b"\x89PNG\r\n":
-            for options in (), ("--json-lines",):
+            for options in (), ("--json-lines",), ("--string",):
                 error = self.run_headway("pub", "b", "t", *options, stdin=data, status=2)[1]
                 self.assertRegex(error, "iconv.*base64")
                 self.assertEqual(error.count("iconv"), 1, error)
                 self.assertNotIn("--lines", error)
                 self.assertNotIn("--string", error)
         self.assertIn("iconv", self.run_headway("pub", "b", "t", b"caf\xe9", status=2)[1])
-        self.assertIn("iconv", self.run_headway("pub", "b", "t", "--string", "-", stdin=b"\xe9")[1])
         self.assertIn("--string", self.run_headway("pub", "b", "t", stdin="café", status=2)[1])
 
     def test_invisible_characters_in_json(self) -> None:
