@@ -120,7 +120,8 @@ class Messages(Case):
             service.connection.send_message(
                 call.new_method_error_literal(STANDARD + errors[call.get_path()], "no"), 0
             )
-            asked.put(call.get_path())
+            if call.get_member() == "Introspect":
+                asked.put(call.get_path())
 
         service.reply = refuse
         for path in errors:
@@ -145,15 +146,15 @@ class Messages(Case):
             ["events not published: 1; the first was S.one.Thing.Rang (the bridge is exiting)"],
         )
 
-    def test_topic_collision_names_both_objects(self):
-        self.serve({"/a/one": THING, "/b/one": THING})
-        bridge = self.start("bridge", "b", NAME, "/a/one", "/b/one")
+    def test_a_collision_of_whole_paths_names_both_interfaces(self):
+        self.serve({"/one": {f"org.{name}.Thing": THING["org.example.Thing"] for name in "abc"}})
+        bridge = self.start("bridge", "b", NAME, "/one")
         bridge.wait_error("ignoring")
         self.assertEqual(
             self.stop(bridge),
             [
-                f"ignoring org.example.Thing at /b/one of {NAME}, because org.example.Thing at /a/one of {NAME} "
-                "already has the topic S.one.Thing; use a separate bridge with PATH and --as"
+                f"ignoring org.c.Thing at /one of {NAME}, because org.b.Thing at /one of {NAME} "
+                "already has the topic S./one.Thing; use a separate bridge with PATH and --as"
             ],
         )
 

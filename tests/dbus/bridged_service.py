@@ -33,6 +33,7 @@ class Service:
         self.objects, self.signals, self.is_manager = objects, signals, is_manager
         self.methods: dict[str, Any] = {}  # further methods: name → function that returns the reply
         self.lock = threading.Lock()
+        self.reads: list[str] = []  # the path of each GetAll that was answered
         self.unanswered: list[Gio.DBusMessage] | None = None
         self.connection.add_filter(self.on_message)
         self.name = name
@@ -86,6 +87,8 @@ class Service:
         )
 
     def reply(self, call: Gio.DBusMessage) -> None:
+        if call.get_member() == "GetAll":
+            self.reads.append(call.get_path())
         reply = call.new_method_reply()
         try:
             reply.set_body(

@@ -652,11 +652,10 @@ class AnyServiceTest(BridgeCase):
                 path,
                 objects[path],
             )
-        wait_until(
-            lambda: "/other/one" in self.log.read_text(),
-            "a word about the second object with one topic",
+        self.expect(
+            self.values,
+            {"S.one.Thing": {"A": 1}, "S.two.Thing": {"A": 2}, "S./other/one.Thing": {"A": 2}},
         )
-        self.expect(self.values, {"S.one.Thing": {"A": 1}, "S.two.Thing": {"A": 2}})
         for path in ("/other/one", "/deep/two"):
             del objects[path]
             service.emit(
@@ -668,6 +667,23 @@ class AnyServiceTest(BridgeCase):
         self.expect(
             lambda: [data in ({"n": 7}, [7]) for _, data in self.events("S.unannounced.*")], [True]
         )
+
+    def test_a_second_object_keeps_its_whole_path_for_properties_and_signals(self) -> None:
+        objects = {path: {THING: {"A": V("s", path)}} for path in ("/a/one", "/b/one")}
+        service = self.service("org.example.S", objects).start()
+        self.start_bridge("org.example.S", "/a/one", "/b/one")
+        wanted = {"S.one.Thing": {"A": "/a/one"}, "S./b/one.Thing": {"A": "/b/one"}}
+        self.expect(self.values, wanted, PATIENCE)
+        for path in objects:
+            service.emit(path, THING, "Rang")
+        self.expect(
+            lambda: self.events("S.*.Thing.Rang"),
+            [("S.one.Thing.Rang", []), ("S./b/one.Thing.Rang", [])],
+        )
+        service.emit("/", THING, "ThingRemoved", "(o)", "/a/one")
+        service.change("/b/one", THING, A=V("s", "new"))
+        self.expect(self.values, {"S./b/one.Thing": {"A": "new"}})
+        self.assertEqual(self.log.read_text(), "")
 
     def test_an_object_is_found_whatever_signal_names_it(self) -> None:
         objects: dict[str, Any] = {"/manager": {THING: {"A": V("i", 0)}}}
@@ -816,6 +832,102 @@ class AnyServiceTest(BridgeCase):
         self.log.write_text("")
         self.assertNotEqual(self.start_bridge().wait(PATIENCE), 0)
         self.assertIn("no bus", self.log.read_text())
+
+
+class RereadTest(BridgeCase):
+    def setUp(self) -> None:
+        super().setUp()
+        self.objects = {
+            path: {THING: {"A": V("i", 0), "Silent": V("i", 0)}} for path in ("/o", "/p")
+        }
+        self.source = self.service("org.example.S", self.objects).start()
+        self.start_bridge("org.example.S")
+        self.expect(lambda: len(self.values()), 2, PATIENCE)
+        self.source.reads.clear()
+
+    def change_silently(self, path: str, number: int) -> None:
+        self.objects[path][THING]["Silent"] = V("i", number)
+
+    def expect_value(self, name: str, announced: int, silent: int) -> None:
+        wanted = {"A": announced, "Silent": silent}
+        self.expect(lambda: self.values().get(f"S.{name}.Thing"), wanted, PATIENCE)
+
+    def test_any_signal_brings_the_changes_that_were_not_announced(self) -> None:
+        self.change_silently("/o", 1)
+        self.source.hang().change("/o", THING, A=V("i", 1))
+        self.expect_value("o", 1, 0)
+        self.source.resume()
+        self.expect_value("o", 1, 1)
+        self.change_silently("/o", 2)
+        self.source.emit("/o", THING, "Seeked")
+        self.expect_value("o", 1, 2)
+        self.assertEqual(self.source.reads, ["/o", "/o"])
+
+    def test_a_removed_object_is_not_read(self) -> None:
+        # Two calls without a reply keep all later ones waiting in the bridge.
+        self.source.hang()
+        for count in (1, 2):
+            self.source.emit("/p", THING, "Rang")
+            wait_until(lambda: len(self.source.unanswered) == count, "a call")
+        self.source.change("/o", THING, A=V("i", 1))
+        self.expect_value("o", 1, 0)
+        time.sleep(0.3)
+        self.source.emit("/p", THING, "ThingRemoved", "(o)", "/o")
+        self.expect(lambda: list(self.values()), ["S.p.Thing"], PATIENCE)
+        self.source.resume()
+        self.source.emit("/p", THING, "Rang")
+        wait_until(lambda: self.source.reads.count("/p") > 2, "a later call")
+        self.assertNotIn("/o", self.source.reads)
+
+    def test_a_failed_reading_removes_only_a_value_that_was_invalidated(self) -> None:
+        self.objects.clear()
+        self.source.emit("/p", THING, "Rang")
+        wait_until(lambda: self.source.reads, "a call")
+        self.source.emit(
+            "/o", STANDARD + "Properties", "PropertiesChanged", "(sa{sv}as)", THING, {}, ["A"]
+        )
+        self.expect(lambda: list(self.values()), ["S.p.Thing"], PATIENCE)
+
+    def test_a_service_that_signals_whenever_it_is_read_causes_no_loop(self) -> None:
+        reply = self.source.reply
+
+        def reply_with_echoes(call: Any) -> None:
+            is_read = call.get_member() == "GetAll"
+            if is_read:
+                self.objects["/o"][THING]["A"] = V("i", len(self.source.reads))
+                self.source.emit("/o", THING, "Reading", "(o)", "/o")
+            reply(call)
+            if is_read:
+                self.source.emit(
+                    "/o",
+                    STANDARD + "Properties",
+                    "PropertiesChanged",
+                    "(sa{sv}as)",
+                    THING,
+                    {},
+                    ["A"],
+                )
+
+        def is_quiet() -> bool:
+            before = len(self.source.reads)
+            time.sleep(1)
+            return len(self.source.reads) == before > 1
+
+        self.source.reply = reply_with_echoes
+        self.source.emit("/o", THING, "Rang")
+        wait_until(is_quiet, "the end of the calls")
+        self.change_silently("/p", 1)
+        self.source.emit("/p", THING, "Rang")
+        self.expect_value("p", 0, 1)
+
+    def test_a_flood_of_signals_causes_few_calls_and_ends_with_the_last_value(self) -> None:
+        start = time.monotonic()
+        for number in range(1, 1001):
+            self.change_silently("/o", number)
+            self.source.change("/o", THING, A=V("i", number))
+            time.sleep(0.001)
+        self.expect_value("o", 1000, 1000)
+        self.assertLessEqual(len(self.source.reads), 10 * (time.monotonic() - start))
 
 
 class RecipesTest(BridgeCase):

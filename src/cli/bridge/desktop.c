@@ -203,7 +203,8 @@ choose_session (HwDesktopBridge *self, GHashTable *sessions)
 }
 
 /* Chooses the session and publishes its lock state. This waits until the mirror has settled,
- * because the wrong session could look best while only some have been read. */
+ * because the wrong session could look best while only some have been read, and because logind
+ * sends no signal when the State of a session becomes "closing". */
 static void
 on_logind_settled (HwMirror *mirror, gpointer user_data)
 {
@@ -282,19 +283,6 @@ on_network_changed (HwMirror *mirror,
     word = "offline";
   publish (user_data, mirror, "network.state",
            state != NM_STATE_UNKNOWN ? g_variant_new_string (word) : NULL);
-}
-
-static void
-on_network_signaled (HwMirror *mirror,
-                     const char *path,
-                     const char *interface,
-                     const char *member,
-                     GVariant *arguments,
-                     const GDBusSignalInfo *info,
-                     gpointer user_data)
-{
-  if (g_str_equal (member, "StateChanged"))
-    hw_mirror_follow (mirror, NM_PATH, NM);
 }
 
 /* --- MPRIS ----------------------------------------------------------------------------------- */
@@ -440,14 +428,11 @@ hw_desktop_bridge_watch_system (HwDesktopBridge *self,
                                 GPtrArray *watches)
 {
   static const HwMirrorListener upower = { on_upower_started, on_upower_changed };
-  /* Use `rereads`, because logind sends no signal when the State of a session becomes "closing". */
   static const HwMirrorListener logind = { .started = on_logind_started,
                                            .changed = on_logind_changed,
                                            .signaled = on_logind_signaled,
-                                           .settled = on_logind_settled,
-                                           .rereads = TRUE };
-  static const HwMirrorListener network = { on_network_started, on_network_changed,
-                                            on_network_signaled };
+                                           .settled = on_logind_settled };
+  static const HwMirrorListener network = { on_network_started, on_network_changed };
 
   /* Activate only UPower, which runs only once a client has asked for it. Whether logind and
    * NetworkManager run is the administrator's choice. */

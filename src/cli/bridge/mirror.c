@@ -3,6 +3,7 @@
 
 #include "cli/bridge/mirror.h"
 
+#include "cli/bridge/pacer.h"
 #include "cli/cli.h"
 
 #include <glib/gi18n.h>
@@ -46,9 +47,12 @@
 typedef struct
 {
   GHashTable *interfaces; /* owned: name (owned) → a{sv} (owned), or NULL until it has been read */
-  gboolean is_known;      /* introspection has ended, or is not needed */
-  gboolean is_described;  /* introspection has shown a non-standard interface */
-  gboolean is_reported;   /* the user has been told that nothing is there */
+  /* Owned: the name (owned) of each interface that waits to be read again → whether its properties
+   * are to be removed if that fails. */
+  GHashTable *outdated;
+  gboolean is_known;     /* introspection has ended, or is not needed */
+  gboolean is_described; /* introspection has shown a non-standard interface */
+  gboolean is_reported;  /* the user has been told that nothing is there */
 } Object;
 
 typedef struct
@@ -80,13 +84,14 @@ struct _HwMirror
   gboolean has_overflowed;
 
   GQueue calls;              /* Call (owned): not sent yet */
-  GHashTable *keys;          /* owned: the set of the keys (borrowed) of `calls` */
+  GHashTable *keys;          /* owned: the key (borrowed) of each of `calls` → its link */
   guint n_sent;              /* calls that wait for their reply */
   GCancellable *cancellable; /* owned */
   guint n_retries;           /* how many retries have begun */
   gboolean has_reported_error;
   guint retry;   /* source */
   guint silence; /* source */
+  HwPacer pacer;
 
   guint subscription;
   gint64 empty_us;   /* when the token bucket was, or would have been, empty */
@@ -104,6 +109,10 @@ struct _HwMirror
 };
 
 static void send_calls (HwMirror *self);
+static void cancel_call (HwMirror *self,
+                         const char *path,
+                         const char *interface,
+                         const char *method);
 static void introspect (HwMirror *self, const char *path);
 static void probe_difference (HwMirror *self, GVariant *before, GVariant *after);
 static void release_signals (HwMirror *self);
@@ -143,6 +152,7 @@ static void
 object_free (gpointer data)
 {
   g_hash_table_unref (((Object *) data)->interfaces);
+  g_hash_table_unref (((Object *) data)->outdated);
   g_free (data);
 }
 
@@ -156,6 +166,7 @@ ensure_object (HwMirror *self, const char *path)
     return object;
   object = g_new0 (Object, 1);
   object->interfaces = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, properties_free);
+  object->outdated = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, NULL);
   object->is_known = !self->introspects;
   g_hash_table_insert (self->objects, g_strdup (path), object);
   return object;
@@ -199,8 +210,11 @@ remove_interface (HwMirror *self, const char *path, const char *interface)
   Object *object = g_hash_table_lookup (self->objects, path);
 
   store (self, path, interface, NULL);
-  if (object != NULL && g_hash_table_remove (object->interfaces, interface))
-    self->bytes -= weigh (interface, NULL);
+  if (object == NULL || !g_hash_table_remove (object->interfaces, interface))
+    return;
+  self->bytes -= weigh (interface, NULL);
+  g_hash_table_remove (object->outdated, interface);
+  cancel_call (self, path, interface, "GetAll");
 }
 
 /* Returns: (transfer full): a copy of the keys of @table, so that the table can be changed during
@@ -290,7 +304,7 @@ queue_call (HwMirror *self,
             HwMirrorReply on_reply,
             gboolean wants_errors)
 {
-  g_autoptr (Call) call = g_new (Call, 1);
+  Call *call = g_new (Call, 1);
 
   *call = (Call){ .mirror = self,
                   .key = g_strjoin (" ", path, interface, method, NULL),
@@ -300,10 +314,36 @@ queue_call (HwMirror *self,
                   .on_reply = on_reply,
                   .wants_errors = wants_errors };
   if (g_hash_table_contains (self->keys, call->key) || !reserve (self, weigh (call->key, NULL)))
-    return;
-  g_hash_table_add (self->keys, call->key);
-  g_queue_push_tail (&self->calls, g_steal_pointer (&call));
+    {
+      call_free (call);
+      return;
+    }
+  g_queue_push_tail (&self->calls, call);
+  g_hash_table_insert (self->keys, call->key, self->calls.tail);
   send_calls (self);
+}
+
+/* @link: of `calls`. Returns: (transfer full). */
+static Call *
+take_call (HwMirror *self, GList *link)
+{
+  Call *call = link->data;
+
+  g_queue_delete_link (&self->calls, link);
+  g_hash_table_remove (self->keys, call->key);
+  self->bytes -= weigh (call->key, NULL);
+  return call;
+}
+
+/* Drops a call unless it has been sent. */
+static void
+cancel_call (HwMirror *self, const char *path, const char *interface, const char *method)
+{
+  g_autofree char *key = g_strjoin (" ", path, interface, method, NULL);
+  GList *link = g_hash_table_lookup (self->keys, key);
+
+  if (link != NULL)
+    call_free (take_call (self, link));
 }
 
 void
@@ -393,14 +433,16 @@ on_reply (GObject *connection, GAsyncResult *result, gpointer user_data)
   if (g_error_matches (error, G_IO_ERROR, G_IO_ERROR_CANCELLED))
     return;
   self->n_sent--;
+  hw_pacer_note_call (&self->pacer, self->n_sent > 0);
   self->is_mute = FALSE;
   g_clear_handle_id (&self->silence, g_source_remove);
-  if (reply == NULL && !self->finds_objects)
+  if (reply == NULL && call->on_reply != NULL && !self->finds_objects)
     {
       g_dbus_error_strip_remote_error (error);
       retry_after_error (self, g_strchomp (error->message));
     }
-  if (reply != NULL || (call->wants_errors && !is_inconclusive (self, call, error)))
+  if (call->on_reply != NULL &&
+      (reply != NULL || (call->wants_errors && !is_inconclusive (self, call, error))))
     call->on_reply (self, call->path, call->interface, reply);
   release_signals (self);
   send_calls (self);
@@ -412,12 +454,11 @@ send_calls (HwMirror *self)
 {
   while (self->n_sent < CALLS_MAX && !g_queue_is_empty (&self->calls))
     {
-      Call *call = g_queue_pop_head (&self->calls);
+      Call *call = take_call (self, self->calls.head);
       gboolean is_get_all = g_str_equal (call->method, "GetAll");
 
-      g_hash_table_remove (self->keys, call->key);
-      self->bytes -= weigh (call->key, NULL);
       self->n_sent++;
+      hw_pacer_note_call (&self->pacer, TRUE);
       g_dbus_connection_call (self->connection, self->owner, call->path,
                               is_get_all ? PROPERTIES : call->interface, call->method,
                               is_get_all ? g_variant_new ("(s)", call->interface) : NULL, NULL,
@@ -460,6 +501,50 @@ hw_mirror_follow (HwMirror *self, const char *path, const char *interface)
       g_hash_table_insert (object->interfaces, g_strdup (interface), NULL);
     }
   queue_call (self, path, interface, "GetAll", on_properties, TRUE);
+}
+
+static gboolean
+is_followed (HwMirror *self, const char *path, const char *interface)
+{
+  Object *object = g_hash_table_lookup (self->objects, path);
+
+  return object != NULL && g_hash_table_contains (object->interfaces, interface);
+}
+
+static void
+read_outdated (gpointer user_data)
+{
+  HwMirror *self = user_data;
+  GHashTableIter objects, interfaces;
+  gpointer path, object, interface, is_invalid;
+
+  g_hash_table_iter_init (&objects, self->objects);
+  while (g_hash_table_iter_next (&objects, &path, &object))
+    {
+      g_hash_table_iter_init (&interfaces, ((Object *) object)->outdated);
+      while (g_hash_table_iter_next (&interfaces, &interface, &is_invalid))
+        {
+          queue_call (self, path, interface, "GetAll", on_properties, GPOINTER_TO_INT (is_invalid));
+          g_hash_table_iter_remove (&interfaces);
+        }
+    }
+}
+
+/* Reads a new interface at once, and one that is already mirrored when the pacer allows it.
+ * @is_invalid: the copy is known to be wrong, so it is removed if the call fails. */
+static void
+refresh (HwMirror *self, const char *path, const char *interface, gboolean is_invalid)
+{
+  Object *object = g_hash_table_lookup (self->objects, path);
+
+  if (!is_followed (self, path, interface))
+    {
+      hw_mirror_follow (self, path, interface);
+      return;
+    }
+  if (g_hash_table_lookup (object->outdated, interface) == NULL)
+    g_hash_table_insert (object->outdated, g_strdup (interface), GINT_TO_POINTER (is_invalid));
+  hw_pacer_request (&self->pacer);
 }
 
 /* --- Finding objects ------------------------------------------------------------------------- */
@@ -516,7 +601,7 @@ learn_interface (HwMirror *self, const char *path, GDBusInterfaceInfo *info, gsi
   /* Read the properties even if @info lists none, because some services have properties that they
    * do not list. */
   if (!g_str_has_prefix (info->name, STANDARD))
-    hw_mirror_follow (self, path, info->name);
+    refresh (self, path, info->name, FALSE);
 }
 
 /* Whether @node, (nullable), has an interface besides the standard ones. Those prove nothing,
@@ -692,20 +777,21 @@ probe_difference (HwMirror *self, GVariant *before, GVariant *after)
 static void
 apply_changes (HwMirror *self, const char *path, GVariant *arguments)
 {
-  Object *object = g_hash_table_lookup (self->objects, path);
   g_autoptr (GVariant) changes = NULL;
   g_autoptr (GVariant) invalidated = NULL;
   const char *interface;
   GVariant *old;
 
   g_variant_get (arguments, "(&s@a{sv}@as)", &interface, &changes, &invalidated);
-  if (!self->introspects && !g_hash_table_contains (object->interfaces, interface))
+  if (!self->introspects && !is_followed (self, path, interface))
     return;
   old = get_properties (self, path, interface);
   if (old != NULL)
     store (self, path, interface, merge (old, changes));
-  if (old == NULL || g_variant_n_children (invalidated) > 0 || self->listener->rereads)
+  if (self->listener->settled != NULL)
     hw_mirror_follow (self, path, interface);
+  else
+    refresh (self, path, interface, g_variant_n_children (invalidated) > 0);
 }
 
 static void
@@ -753,6 +839,7 @@ apply_announcement (HwMirror *self, const char *member, GVariant *arguments)
       path = g_variant_get_string (argument, NULL);
       if (g_hash_table_remove (self->mentioned, path))
         self->bytes -= weigh (path, NULL);
+      cancel_call (self, path, INTROSPECTABLE, "Introspect");
       remove_object (self, path);
       return;
     }
@@ -870,6 +957,8 @@ apply_signal (
     apply_announcement (self, member, arguments);
   if (!admit (self, path))
     return;
+  if (is_followed (self, path, interface))
+    refresh (self, path, interface, FALSE);
   if (g_str_equal (interface, PROPERTIES))
     {
       if (has_type (arguments, "(sa{sv}as)"))
@@ -952,6 +1041,7 @@ hw_mirror_new (GDBusConnection *connection,
   self->mentioned = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, NULL);
   self->keys = g_hash_table_new (g_str_hash, g_str_equal);
   self->cancellable = g_cancellable_new ();
+  self->pacer = (HwPacer){ .read = read_outdated, .user_data = self };
   self->empty_us = G_MININT64;
   subscribe (self);
   listener->started (self, user_data);
@@ -976,6 +1066,7 @@ hw_mirror_free (HwMirror *self)
   g_clear_handle_id (&self->probe, g_source_remove);
   g_clear_handle_id (&self->retry, g_source_remove);
   g_clear_handle_id (&self->silence, g_source_remove);
+  hw_pacer_clear (&self->pacer);
   g_cancellable_cancel (self->cancellable);
   g_object_unref (self->cancellable);
   g_hash_table_unref (self->keys);

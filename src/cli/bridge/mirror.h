@@ -9,7 +9,8 @@ G_BEGIN_DECLS
  * HwMirror:
  *
  * A copy of the properties of one running D-Bus service, which follows their changes and passes on
- * its signals. GDBusProxy is not used, because it limits neither its memory nor the number of its
+ * its signals. After a signal, it reads that interface again, because services do not announce all
+ * changes. GDBusProxy is not used, because it limits neither its memory nor the number of its
  * pending calls.
  */
 typedef struct _HwMirror HwMirror;
@@ -21,9 +22,8 @@ typedef struct _HwMirror HwMirror;
  * @changed: @properties: (nullable): an `a{sv}` sorted by name; NULL once the interface is gone
  * @signaled: (nullable): @info: (nullable): the signal as introspection describes it
  * @settled: (nullable): the copy may have changed, and no reply is outstanding, so the objects can
- *   be compared with each other
- * @rereads: each `PropertiesChanged` has the interface read again, for a service that does not
- *   announce all changes
+ *   be compared with each other. With this function, a `PropertiesChanged` has the interface read
+ *   again without delay, so that the comparison includes the changes that were not announced
  * @reports_errors: the user is told once if a call hangs, keeps failing or finds no properties;
  *   leave this unset if it is normal for an object to be missing
  */
@@ -43,7 +43,6 @@ typedef struct
                     const GDBusSignalInfo *info,
                     gpointer user_data);
   void (*settled) (HwMirror *mirror, gpointer user_data);
-  gboolean rereads;
   gboolean reports_errors;
 } HwMirrorListener;
 
@@ -68,7 +67,8 @@ typedef void (*HwMirrorReply) (HwMirror *self,
                                const char *path,
                                const char *interface,
                                GVariant *reply);
-/* Calls a method without arguments. @method is static. @on_reply is not called after an error. */
+/* Calls a method without arguments. @method is static. @on_reply is not called after an error.
+ * If it is NULL, the outcome is ignored, and an error causes no retry. */
 void hw_mirror_call (HwMirror *self,
                      const char *path,
                      const char *interface,
