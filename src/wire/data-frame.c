@@ -6,13 +6,13 @@
 #define NOTICE_PREFIX "headway."
 #define TOPIC_PREFIX  NOTICE_PREFIX "topic."
 
-/* Bytes for an `event:` line, an `id:` line and the beginning of a `data:` line. */
-#define HEAD_MAX (sizeof "event: \n" + MAX (HW_TOPIC_MAX, HW_TYPE_MAX) + HW_FRAME_HEAD_MAX)
+/* Bytes for an `event:` line and the beginning of a `data:` line. */
+#define HEAD_MAX (sizeof "event: " TOPIC_PREFIX "\ndata: " + MAX (HW_TOPIC_MAX, HW_TYPE_MAX))
 
-/* Writes the lines before the data, and returns their length. @name needs no escaping, because
+/* Writes all that stands before the data, and returns its length. @name needs no escaping, because
  * neither a topic nor a type can contain a line break. */
 static gsize
-write_head (char *head, const char *name, guint64 resume_id, const char *epoch)
+write_head (char *head, const char *name)
 {
   char *to = head;
 
@@ -25,7 +25,7 @@ write_head (char *head, const char *name, guint64 resume_id, const char *epoch)
       to = g_stpcpy (to, name);
       *to++ = '\n';
     }
-  return (gsize) (hw_frame_write_head (to, NULL, resume_id, epoch) - head);
+  return (gsize) (g_stpcpy (to, "data: ") - head);
 }
 
 /* Starts a new `data:` line at everything that Server-Sent Events treat as a line break, so that
@@ -77,16 +77,21 @@ hw_data_frame_get (HwFrameCache *cache, HwEvent *event, const char *epoch)
 {
   HwFrame *frame = hw_frame_cache_find (cache, event, epoch);
   g_autoptr (GString) body = NULL;
-  gsize head_length;
+  char id_line[HW_FRAME_ID_LINE_MAX];
+  gsize head_length, id_length;
 
   if (frame != NULL)
     return frame;
-  body = g_string_sized_new (HEAD_MAX + hw_event_get_size (event));
-  head_length = write_head (body->str, hw_event_get_topic (event), event->id, epoch);
+  body = g_string_sized_new (HEAD_MAX + sizeof id_line + hw_event_get_size (event));
+  head_length = write_head (body->str, hw_event_get_topic (event));
   g_string_set_size (body, head_length);
   append_data (body, event);
-  g_string_append (body, "\n\n");
+  g_string_append_c (body, '\n');
+  id_length = hw_frame_write_id_line (id_line, event->id, epoch);
+  g_string_append_len (body, id_line, (gssize) id_length);
+  g_string_append_c (body, '\n');
   frame = hw_frame_new_text (body->str, body->len);
+  frame->id_length = (guint) id_length;
   frame->rest_offset = frame->body_offset + head_length;
   return hw_frame_cache_add (cache, event, epoch, frame);
 }
@@ -96,10 +101,9 @@ hw_data_frame_new_headed (
   HwFrame *shared, const HwEvent *event, guint64 resume_id, const char *epoch, const char *name)
 {
   char head[HEAD_MAX];
-  gsize length =
-    write_head (head, name != NULL ? name : hw_event_get_topic (event), resume_id, epoch);
+  gsize length = write_head (head, name != NULL ? name : hw_event_get_topic (event));
 
-  return hw_frame_new_sharing (shared, head, length, length);
+  return hw_frame_new_sharing (shared, head, length, length, resume_id, epoch);
 }
 
 HwFrame *
@@ -113,7 +117,7 @@ hw_data_frame_new_notice (HwFrame *ordinary, const HwEvent *event)
   g_string_printf (body, "event: " NOTICE_PREFIX "%s\n", hw_event_get_type (event));
   /* The readers of a large notice, such as a snapshot, share its bytes to save memory. */
   if (event->id == 0 && hw_event_is_large (event))
-    return hw_frame_new_sharing (ordinary, body->str, body->len, 0);
+    return hw_frame_new_sharing (ordinary, body->str, body->len, 0, 0, NULL);
   for (guint i = 0; i < n; i++)
     g_string_append_len (body, pieces[i].iov_base, (gssize) pieces[i].iov_len);
   frame = hw_frame_new_text (body->str, body->len);

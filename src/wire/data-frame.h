@@ -13,8 +13,8 @@ G_BEGIN_DECLS
 HwFrame *hw_data_frame_get (HwFrameCache *cache, HwEvent *event, const char *epoch);
 
 /* Returns: (transfer full): a frame that shares the data of @shared, but has another position or
- * name. @name: (nullable): for the `event:` line: a valid event type, NULL for the topic, or "" to
- * leave the line out. */
+ * name. @epoch: (nullable): NULL keeps the position of @shared. @name: (nullable): for the `event:`
+ * line: a valid event type, NULL for the topic, or "" to leave the line out. */
 HwFrame *hw_data_frame_new_headed (
   HwFrame *shared, const HwEvent *event, guint64 resume_id, const char *epoch, const char *name);
 

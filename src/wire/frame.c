@@ -3,9 +3,6 @@
 
 #include "wire/frame.h"
 
-#include "base/digits.h"
-#include "base/position.h"
-
 #include <string.h>
 
 /* Bytes for the size of a chunk in hexadecimal digits and CR LF. */
@@ -14,6 +11,12 @@
 
 /* Bytes for a member of the envelope with an id, and its NUL. */
 #define ID_MAX (HW_DIGITS_MAX + 8)
+
+/* The blank line of a frame and the end of its chunk. */
+#define FRAME_END "\n" CHUNK_TAIL
+
+/* Bytes for an `id:` line, an `event:` line, and the beginning of an envelope with two ids. */
+#define HEAD_MAX (HW_TYPE_MAX + 128)
 
 /* The stored envelope does not say whether its event is retained, so frames add this member. */
 #define RETAIN_MARK ",\"retain\":true"
@@ -59,31 +62,47 @@ get_place (guint64 resume_id)
   return resume_id != HW_RESUME_FROM_START ? resume_id : 0;
 }
 
-char *
-hw_frame_write_head (char *to, const HwEvent *event, guint64 resume_id, const char *epoch)
+static inline char *
+write_number (char *to, const char *prefix, guint64 number)
 {
-  if (resume_id > 0)
+  char digits[HW_DIGITS_MAX];
+  char *first = hw_digits_write_before (digits + sizeof digits, number);
+
+  to = write_bytes (to, prefix, strlen (prefix));
+  return write_bytes (to, first, (gsize) (digits + sizeof digits - first));
+}
+
+gsize
+hw_frame_write_id_line (char *line, guint64 resume_id, const char *epoch)
+{
+  char *to;
+
+  if (resume_id == 0)
+    return 0;
+  to = write_number (line, "id: ", get_place (resume_id));
+  if (epoch != NULL)
     {
-      char digits[HW_DIGITS_MAX];
-      char *first = hw_digits_write_before (digits + sizeof digits, get_place (resume_id));
+      gsize length = strnlen (epoch, HW_EPOCH_SHORT);
 
-      to = write_bytes (to, "id: ", 4);
-      to = write_bytes (to, first, (gsize) (digits + sizeof digits - first));
-      if (epoch != NULL)
-        {
-          gsize length = strnlen (epoch, HW_EPOCH_SHORT);
-
-          if (G_UNLIKELY (epoch[length] == HW_EPOCH_START_MARK))
-            length = strlen (epoch);
-          *to++ = '@';
-          to = write_bytes (to, epoch, length);
-        }
-      *to++ = '\n';
+      if (G_UNLIKELY (epoch[length] == HW_EPOCH_START_MARK))
+        length = strlen (epoch);
+      *to++ = '@';
+      to = write_bytes (to, epoch, length);
     }
+  *to++ = '\n';
+  return (gsize) (to - line);
+}
+
+/* Writes all that stands before the envelope, and returns the byte behind it.
+ * @to: HEAD_MAX bytes. */
+static inline char *
+write_head (char *to, const HwEvent *event, guint64 resume_id, const char *epoch)
+{
   if (epoch == NULL)
     {
       const char *type = hw_event_get_type (event);
 
+      to += hw_frame_write_id_line (to, resume_id, NULL);
       to = write_bytes (to, "event: ", 7);
       to = write_bytes (to, type, strlen (type));
       *to++ = '\n';
@@ -94,8 +113,9 @@ hw_frame_write_head (char *to, const HwEvent *event, guint64 resume_id, const ch
 HwFrame *
 hw_frame_new (const HwEvent *event, guint64 resume_id, const char *epoch)
 {
-  char head[HW_FRAME_HEAD_MAX];
-  gsize head_length = (gsize) (hw_frame_write_head (head, event, resume_id, epoch) - head);
+  char head[HEAD_MAX], id_line[HW_FRAME_ID_LINE_MAX];
+  gsize head_length = (gsize) (write_head (head, event, resume_id, epoch) - head);
+  gsize id_length = epoch != NULL ? hw_frame_write_id_line (id_line, resume_id, epoch) : 0;
   gsize envelope_length = hw_event_get_size (event);
   char front[ID_MAX + 8]; /* a synthetic event has no id, but says from where to resume */
   gsize front_length = 0;
@@ -106,10 +126,11 @@ hw_frame_new (const HwEvent *event, guint64 resume_id, const char *epoch)
   if (resume_id > 0 && event->id == 0)
     front_length = (gsize) g_snprintf (front, sizeof front, "{\"resumeId\":%" G_GUINT64_FORMAT,
                                        get_place (resume_id));
-  self = frame_alloc (head_length + front_length + envelope_length + mark_length + 2);
+  self = frame_alloc (head_length + front_length + envelope_length + mark_length + id_length + 2);
   to = write_bytes (self->bytes + self->body_offset, head, head_length);
   self->is_last = hw_event_ignores_filters (event) && !hw_event_is_synthetic (event);
-  self->line_offset = (gsize) (to - self->bytes);
+  self->line_offset = (guint) (to - self->bytes);
+  self->id_length = (guint) id_length;
   to = write_bytes (to, front, front_length);
   hw_event_write_envelope (event, to);
   if (front_length > 0)
@@ -123,109 +144,80 @@ hw_frame_new (const HwEvent *event, guint64 resume_id, const char *epoch)
   to += envelope_length;
   if (mark_length > 0)
     to = write_bytes (to - 1, RETAIN_MARK "}", mark_length + 1);
-  write_bytes (to, "\n\n", 2);
-  return self;
-}
-
-/* The caller fills in @own_length bytes at bytes + body_offset. */
-static HwFrame *
-frame_alloc_sharing (HwFrame *shared, gsize rest_offset, gsize own_length, gsize body_length)
-{
-  HwFrame *self = g_malloc (sizeof *self + CHUNK_HEAD_MAX + own_length);
-
-  *self = (HwFrame){ .ref = 1,
-                     .is_last = shared->is_last,
-                     .body_length = body_length,
-                     .rest = hw_frame_ref (shared),
-                     .rest_offset = rest_offset };
-  self->body_offset = write_chunk_head (self->bytes, body_length);
-  self->length = self->body_offset + body_length + strlen (CHUNK_TAIL);
+  *to++ = '\n';
+  to = write_bytes (to, id_line, id_length);
+  *to = '\n';
   return self;
 }
 
 HwFrame *
-hw_frame_new_sharing (HwFrame *shared, const char *head, gsize head_length, gsize line_offset)
+hw_frame_new_sharing (HwFrame *shared,
+                      const char *head,
+                      gsize head_length,
+                      gsize line_offset,
+                      guint64 resume_id,
+                      const char *epoch)
 {
-  gsize rest_length = shared->length - shared->rest_offset - strlen (CHUNK_TAIL);
-  HwFrame *self =
-    frame_alloc_sharing (shared, shared->rest_offset, head_length, head_length + rest_length);
-
-  memcpy (self->bytes + self->body_offset, head, head_length);
-  self->line_offset = self->body_offset + line_offset;
-  return self;
-}
-
-/* Returns the line of @field if the first of @pieces that has bytes begins with it, and removes it
- * there. */
-static struct iovec
-take_line (struct iovec *pieces, const char *field)
-{
-  struct iovec *piece = pieces[0].iov_len > 0 ? &pieces[0] : &pieces[1];
-  char *start = piece->iov_base;
-  gsize length = 0;
-
-  if (strncmp (start, field, strlen (field)) == 0)
-    length = (gsize) ((char *) memchr (start, '\n', piece->iov_len) + 1 - start);
-  *piece = (struct iovec){ start + length, piece->iov_len - length };
-  return (struct iovec){ start, length };
-}
-
-HwFrame *
-hw_frame_move_id_last (HwFrame *frame)
-{
-  g_autoptr (HwFrame) source = frame;
-  HwFrame *shared = frame->rest != NULL ? frame->rest : frame;
-  /* The bytes that are copied, and those that stay in `shared`. */
-  struct iovec pieces[HW_FRAME_PIECES + 1] = { { frame->bytes, 0 } };
-  struct iovec name, id;
+  char trailer[HW_FRAME_ID_LINE_MAX + sizeof FRAME_END];
+  gsize rest_length = shared->length - shared->rest_offset;
+  gsize id_length = shared->id_length;
+  gsize trailer_length = 0, body_length;
   HwFrame *self;
   char *to;
 
-  if (frame->id_last != NULL)
-    return hw_frame_ref (frame->id_last);
-  hw_frame_get_pieces (frame, HW_STREAM_FORMAT_SSE, frame->rest != NULL ? pieces : pieces + 1);
-  name = take_line (pieces, "event:");
-  id = take_line (pieces, "id:");
-  if (id.iov_len == 0)
-    return g_steal_pointer (&source);
-  self = frame_alloc_sharing (shared, (gsize) ((char *) pieces[1].iov_base - shared->bytes),
-                              name.iov_len + pieces[0].iov_len + id.iov_len + strlen (HW_FRAME_END),
-                              frame->body_length);
-  to = write_bytes (self->bytes + self->body_offset, name.iov_base, name.iov_len);
-  to = write_bytes (to, pieces[0].iov_base, pieces[0].iov_len);
-  to = write_bytes (to, id.iov_base, id.iov_len);
-  write_bytes (to, HW_FRAME_END, strlen (HW_FRAME_END));
-  self->trailer_length = id.iov_len + strlen (HW_FRAME_END);
-  self->is_last = frame->is_last;
-  if (frame == shared)
-    frame->id_last = self;
+  if (epoch != NULL)
+    {
+      id_length = hw_frame_write_id_line (trailer, resume_id, epoch);
+      write_bytes (trailer + id_length, FRAME_END, strlen (FRAME_END));
+      trailer_length = id_length + strlen (FRAME_END);
+      rest_length -= shared->id_length + strlen (FRAME_END);
+    }
+  body_length = head_length + rest_length + trailer_length - strlen (CHUNK_TAIL);
+  self = g_malloc (sizeof *self + CHUNK_HEAD_MAX + head_length + trailer_length);
+  *self = (HwFrame){ .ref = 1,
+                     .is_last = shared->is_last,
+                     .body_length = body_length,
+                     .id_length = (guint) id_length,
+                     .rest = hw_frame_ref (shared),
+                     .rest_offset = shared->rest_offset,
+                     .rest_length = rest_length,
+                     .trailer_length = trailer_length };
+  self->body_offset = write_chunk_head (self->bytes, body_length);
+  self->length = self->body_offset + body_length + strlen (CHUNK_TAIL);
+  self->line_offset = (guint) (self->body_offset + line_offset);
+  to = write_bytes (self->bytes + self->body_offset, head, head_length);
+  if (trailer_length > 0)
+    write_bytes (to, trailer, trailer_length);
   return self;
 }
 
 HwFrame *
 hw_frame_new_headed (HwFrame *shared, const HwEvent *event, guint64 resume_id, const char *epoch)
 {
-  char head[HW_FRAME_HEAD_MAX];
-  char *to = hw_frame_write_head (head, event, resume_id, epoch);
+  char head[HEAD_MAX];
+  char *to = write_head (head, event, resume_id, epoch);
   gsize line_offset = (gsize) (to - head);
 
   *to++ = '{';
   if (get_place (resume_id) > 0)
-    to += g_snprintf (to, ID_MAX, "\"id\":%" G_GUINT64_FORMAT ",", resume_id);
-  to += g_snprintf (to, ID_MAX, "\"seq\":%" G_GUINT64_FORMAT, event->id);
-  return hw_frame_new_sharing (shared, head, (gsize) (to - head), line_offset);
+    {
+      to = write_number (to, "\"id\":", resume_id);
+      *to++ = ',';
+    }
+  to = write_number (to, "\"seq\":", event->id);
+  return hw_frame_new_sharing (shared, head, (gsize) (to - head), line_offset, resume_id, epoch);
 }
 
 /* As hw_frame_new(), for an event that has an id, with most bytes in @shared. */
 static HwFrame *
 frame_new_at (HwFrame *shared, const HwEvent *event, guint64 resume_id, const char *epoch)
 {
-  char head[HW_FRAME_HEAD_MAX];
-  char *to = hw_frame_write_head (head, event, resume_id, epoch);
+  char head[HEAD_MAX];
+  char *to = write_head (head, event, resume_id, epoch);
   gsize line_offset = (gsize) (to - head);
 
-  to += g_snprintf (to, ID_MAX, "{\"id\":%" G_GUINT64_FORMAT, event->id);
-  return hw_frame_new_sharing (shared, head, (gsize) (to - head), line_offset);
+  to = write_number (to, "{\"id\":", event->id);
+  return hw_frame_new_sharing (shared, head, (gsize) (to - head), line_offset, resume_id, epoch);
 }
 
 HwFrame *
@@ -286,8 +278,6 @@ hw_frame_free (HwFrame *self)
       g_hash_table_unref (self->entry->table);
       g_free (self->entry);
     }
-  if (self->rest != NULL && self->rest->id_last == self)
-    self->rest->id_last = NULL;
   g_clear_pointer (&self->rest, hw_frame_unref);
   g_free (self);
 }

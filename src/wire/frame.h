@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
+#include "base/digits.h"
+#include "base/position.h"
 #include "engine/event/event.h"
 
-#include <string.h>
 #include <sys/uio.h>
 
 G_BEGIN_DECLS
@@ -47,16 +48,22 @@ hw_stream_format_is_chunked (HwStreamFormat format)
  * @body_offset: first byte of the SSE frame in @bytes
  * @body_length: bytes of the SSE frame, with @rest
  * @line_offset: first byte of the envelope in @bytes; 0: the frame holds no envelope
- * @rest: (nullable): owned: the frame whose bytes from @rest_offset on follow @bytes
+ * @id_length: bytes of the `id:` line after the data; 0: there is none, as under `/session/`
+ * @rest: (nullable): owned: the frame whose bytes from @rest_offset on follow the head in @bytes
  * @rest_offset: what follows the id in the envelope of an event that has one, its plain data, or
  *   the whole SSE frame of a notice
- * @trailer_length: the last bytes of @bytes, which replace the end of @rest if the id comes last
- * @id_last: (nullable): weak: this frame with its `id:` line at the end
+ * @rest_length: bytes that are taken from @rest
+ * @trailer_length: bytes after the head in @bytes, which replace all that follows the data in
+ * @rest; 0: this frame ends as @rest does
  * @entry: (nullable): owned: lets its cache find a large frame for as long as it lives
  *
  * The bytes of one event for all its readers: a chunk of HTTP/1.1 around an SSE frame around the
  * envelope. A reader of another format gets an inner part of it. Readers of a routed stream resume
- * from different ids. So each has a head of its own, and they share the rest (decision 32).
+ * from different ids. So each has a head and an `id:` line of its own, and they share the rest
+ * (decision 32).
+ *
+ * Some clients take an id before its event is complete, and would resume after an event that was
+ * cut off. So the `id:` line follows the data, except in the frozen format of `/session/`.
  */
 typedef struct _HwFrame HwFrame;
 typedef struct _HwFrameEntry HwFrameEntry;
@@ -68,11 +75,12 @@ struct _HwFrame
   gsize length;
   gsize body_offset;
   gsize body_length;
-  gsize line_offset;
+  guint line_offset;
+  guint id_length;
   HwFrame *rest;
   gsize rest_offset;
+  gsize rest_length;
   gsize trailer_length;
-  HwFrame *id_last;
   HwFrameEntry *entry;
   char bytes[];
 };
@@ -93,25 +101,25 @@ HwFrame *hw_frame_new_headed (HwFrame *shared,
                               const char *epoch);
 /* Like @shared, the frame of @event, but with @epoch in its position. The data is not copied. */
 HwFrame *hw_frame_new_with_epoch (HwFrame *shared, const HwEvent *event, const char *epoch);
-/* @head, in which the value of `data:` begins at @line_offset, and then the rest of @shared. */
+/* @head, in which the value of `data:` begins at @line_offset, then the rest of @shared, and the
+ * `id:` line of @resume_id. @epoch: (nullable): NULL: the frame ends as @shared does. */
 HwFrame *hw_frame_new_sharing (HwFrame *shared,
                                const char *head,
                                gsize head_length,
-                               gsize line_offset);
-/* Takes over @frame, and returns it with its `id:` line at the end. The data is not copied. */
-HwFrame *hw_frame_move_id_last (HwFrame *frame);
+                               gsize line_offset,
+                               guint64 resume_id,
+                               const char *epoch);
 /* A chunk around @text, such as `retry:` or the heartbeat. */
 HwFrame *hw_frame_new_text (const char *text, gsize length);
 /* Bytes without a chunk: the header block, and the final chunk itself. */
 HwFrame *hw_frame_new_raw (const char *bytes, gsize length);
 void hw_frame_free (HwFrame *self);
 
-/* Bytes for an `id:` line, an `event:` line, and the beginning of an envelope with two ids. */
-#define HW_FRAME_HEAD_MAX (HW_TYPE_MAX + 128)
+#define HW_FRAME_ID_LINE_MAX (sizeof "id: @\n" + HW_DIGITS_MAX + HW_EPOCH_MAX)
 
-/* Writes all that stands before the envelope, and returns the byte behind it.
- * @to: HW_FRAME_HEAD_MAX bytes. @event: (nullable): needed only without @epoch. */
-char *hw_frame_write_head (char *to, const HwEvent *event, guint64 resume_id, const char *epoch);
+/* Writes the `id:` line, if @resume_id has one, and returns its length.
+ * @line: HW_FRAME_ID_LINE_MAX bytes. @epoch: (nullable). */
+gsize hw_frame_write_id_line (char *line, guint64 resume_id, const char *epoch);
 
 /* Appends @event as a stream would show it, for a response that lists events. */
 void hw_frame_append_envelope (GString *json, const HwEvent *event);
@@ -143,7 +151,7 @@ hw_frame_get_offset (const HwFrame *self, HwStreamFormat format)
   return format != HW_STREAM_FORMAT_NDJSON ? self->body_offset : self->line_offset;
 }
 
-/* Bytes at the end that @format leaves out. NDJSON keeps one of the two line feeds. */
+/* Bytes at the end that @format leaves out. NDJSON ends with the line feed of the data. */
 static inline gsize
 hw_frame_get_tail (const HwFrame *self, HwStreamFormat format)
 {
@@ -151,7 +159,7 @@ hw_frame_get_tail (const HwFrame *self, HwStreamFormat format)
 
   if (hw_stream_format_is_chunked (format))
     return 0;
-  return format != HW_STREAM_FORMAT_NDJSON ? after : after + 1;
+  return format != HW_STREAM_FORMAT_NDJSON ? after : after + 1 + self->id_length;
 }
 
 /* Precondition for NDJSON: the frame holds an event. */
@@ -162,8 +170,6 @@ hw_frame_get_length (const HwFrame *self, HwStreamFormat format)
 }
 
 #define HW_FRAME_PIECES 3
-/* The blank line of a frame and the end of its chunk. */
-#define HW_FRAME_END "\n\r\n"
 
 /* @pieces: (out caller-allocates): room for HW_FRAME_PIECES; borrowed from the frame. Returns how
  * many there are. */
@@ -173,24 +179,25 @@ hw_frame_get_pieces (const HwFrame *self, HwStreamFormat format, struct iovec *p
   const char *start = self->bytes + hw_frame_get_offset (self, format);
   gsize length = hw_frame_get_length (self, format);
   gsize tail = hw_frame_get_tail (self, format);
-  gsize rest, trailer = 0;
+  char *rest;
+  gsize head, trailer;
 
   if (self->rest == NULL)
     {
       pieces[0] = (struct iovec){ (char *) start, length };
       return 1;
     }
-  if (G_UNLIKELY (self->trailer_length > 0))
+  rest = self->rest->bytes + self->rest_offset;
+  head = length + tail - self->rest_length - self->trailer_length;
+  pieces[0] = (struct iovec){ (char *) start, head };
+  if (self->trailer_length <= tail)
     {
-      trailer = self->trailer_length - tail;
-      tail = strlen (HW_FRAME_END);
+      pieces[1] = (struct iovec){ rest, length - head };
+      return 2;
     }
-  rest = self->rest->length - self->rest_offset - tail;
-  pieces[0] = (struct iovec){ (char *) start, length - rest - trailer };
-  pieces[1] = (struct iovec){ self->rest->bytes + self->rest_offset, rest };
-  if (G_LIKELY (trailer == 0))
-    return 2;
-  pieces[2] = (struct iovec){ (char *) start + pieces[0].iov_len, trailer };
+  trailer = self->trailer_length - tail;
+  pieces[1] = (struct iovec){ rest, self->rest_length };
+  pieces[2] = (struct iovec){ (char *) start + head, trailer };
   return 3;
 }
 

@@ -39,7 +39,7 @@ hw_stream_outbox_measure (const HwStreamOutbox *self, guint first)
       gsize bytes = sizeof *frame + frame->length;
 
       if (rest != NULL)
-        bytes = bytes - (rest->length - frame->rest_offset) + rest->length / rest->ref;
+        bytes = bytes - frame->rest_length + rest->length / rest->ref;
       sum += bytes / frame->ref + 1;
     }
   return sum;

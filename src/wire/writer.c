@@ -200,19 +200,11 @@ get_data_frame (HwStreamWriter *self, const HwDelivery *delivery)
       hw_epoch_add_start (epoch, self->epoch, delivery->start_id);
       return hw_data_frame_new_headed (shared, event, event->id, epoch, name);
     }
-  if (resume_id == event->id && name == NULL)
-    return g_steal_pointer (&shared);
-  return hw_data_frame_new_headed (shared, event, resume_id, self->epoch, name);
-}
-
-/* (transfer full) */
-static HwFrame *
-get_styled_frame (HwStreamWriter *self, const HwDelivery *delivery)
-{
-  HwFrame *frame =
-    self->is_data ? get_data_frame (self, delivery) : get_delivery_frame (self, delivery);
-
-  return self->style.is_id_last ? hw_frame_move_id_last (frame) : frame;
+  if (resume_id != event->id)
+    return hw_data_frame_new_headed (shared, event, resume_id, self->epoch, name);
+  if (name != NULL)
+    return hw_data_frame_new_headed (shared, event, resume_id, NULL, name);
+  return g_steal_pointer (&shared);
 }
 
 /* --- Writing -------------------------------------------------------------------------------- */
@@ -332,7 +324,7 @@ writer_put (HwSink *sink, HwEvent *event, guint64 resume_id)
 }
 
 static gboolean
-writer_put_styled (HwSink *sink, HwEvent *event, guint64 resume_id)
+writer_put_data (HwSink *sink, HwEvent *event, guint64 resume_id)
 {
   HwStreamWriter *self = (HwStreamWriter *) sink;
   const HwDelivery delivery = { .event = event, .resume_id = resume_id };
@@ -340,7 +332,7 @@ writer_put_styled (HwSink *sink, HwEvent *event, guint64 resume_id)
   if (!can_put (self))
     return FALSE;
 
-  hw_stream_writer_queue (self, get_styled_frame (self, &delivery));
+  hw_stream_writer_queue (self, get_data_frame (self, &delivery));
   return TRUE;
 }
 
@@ -355,7 +347,7 @@ writer_wake (HwSink *sink)
 
 static const HwSinkClass writer_class = { writer_put, writer_wake };
 /* A class of its own spares the other streams a test for each event. */
-static const HwSinkClass styled_writer_class = { writer_put_styled, writer_wake };
+static const HwSinkClass data_writer_class = { writer_put_data, writer_wake };
 
 /* --- Construction --------------------------------------------------------------------------- */
 
@@ -387,7 +379,7 @@ hw_stream_writer_new (HwStreamPool *pool,
   HwStreamWriter *self = g_aligned_alloc0 (1, sizeof *self, HW_CACHE_LINE);
 
   self->is_data = format == HW_STREAM_FORMAT_DATA_CHUNKED || format == HW_STREAM_FORMAT_DATA;
-  self->sink.klass = &writer_class;
+  self->sink.klass = self->is_data ? &data_writer_class : &writer_class;
   self->pool = pool;
   pool->crowd = 0;
   self->subscription = subscription;
@@ -421,8 +413,6 @@ hw_stream_writer_set_style (HwStreamWriter *self, const HwStreamStyle *style)
 {
   self->style = *style;
   self->style.event_name = g_strdup (style->event_name);
-  if (self->is_data || style->is_id_last)
-    self->sink.klass = &styled_writer_class;
 }
 
 static void
@@ -624,9 +614,9 @@ pull_portion (HwStreamWriter *self, HwInstant now)
 
   /* The outbox is empty here, so all events fit. */
   G_STATIC_ASSERT (HW_DISPATCH_EVENTS <= HW_STREAM_OUTBOX_FRAMES);
-  if (G_UNLIKELY (self->sink.klass == &styled_writer_class))
+  if (G_UNLIKELY (self->is_data))
     for (guint i = 0; i < n; i++)
-      append_pulled (self, get_styled_frame (self, &deliveries[i]), &deliveries[i]);
+      append_pulled (self, get_data_frame (self, &deliveries[i]), &deliveries[i]);
   else
     for (guint i = 0; i < n; i++)
       append_pulled (self, get_delivery_frame (self, &deliveries[i]), &deliveries[i]);

@@ -77,7 +77,6 @@ typedef struct
 {
   const char *event_name;      /* nullable: replaces the topics of `format=data` */
   gboolean omits_default_name; /* `format=data` has no line `event: message` */
-  gboolean is_id_last;
 } HwStreamStyle;
 
 /**

@@ -72,12 +72,17 @@ class Site:
         words, position = [], answer["after"]
         while True:
             reader, writer, status = await self.open(user, answer | {"after": position}, ticket)
+            fields = {}
             with contextlib.closing(writer):
                 async for line in read_lines(reader):
-                    event = json.loads(line[5:]) if line.startswith(b"data:") else {"type": None}
-                    if line.startswith(b"id:"):
-                        position = line[3:].strip().decode()
-                    elif event["type"] == "message":
+                    if line.strip():
+                        name, _, value = line.partition(b":")
+                        fields[name] = value.strip()
+                        continue
+                    position = fields.pop(b"id", b"").decode() or position
+                    data = fields.pop(b"data", b'{"type":null}')
+                    event = json.loads(data)
+                    if event["type"] == "message":
                         words += event["data"].split()
                         if on_words:
                             on_words()
@@ -85,9 +90,9 @@ class Site:
                         return words
                     elif event["type"] == "job_failed":
                         return "failed"
-                    elif event["type"] == "gap" or b'"truncated":true' in line:
+                    elif event["type"] == "gap" or b'"truncated":true' in data:
                         return "lost"
-                    elif event["type"] == "closed" and b'"stop"' not in line:
+                    elif event["type"] == "closed" and b'"stop"' not in data:
                         return "turned away"
             if not reconnects or status not in (200, 502, 503):
                 return f"cut off with the status {status}"

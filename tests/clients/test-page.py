@@ -559,9 +559,9 @@ class ProxyTest(PageCase):
         self.wait_ids(self.headwayd.publish('news'), 3, 2, 1)
 
     @long
-    def test_neither_an_old_position_nor_a_cut_frame_moves_the_stream(self):
+    def test_a_cut_frame_does_not_move_the_stream(self):
         self.open_behind_proxy()
-        for frame in ('id: 1\ndata: {"type":"closed","data":{"reason":"expired"}}\n\n', 'id: 4\nda',
+        for frame in ('data: {"id":9,"type":"message","data":9}\nid: 9\n', 'data: {"id":4,',
                       'data: {"type":"position","data":{"truncated":true}}\n\n'):
             self.proxy.spoil('/news/events', (200, {}, frame))
         self.proxy.cut()

@@ -75,8 +75,7 @@ class ReadmeTest(unittest.TestCase):
             text = re.search(r'^(?:    .*\n)+', file.read(), re.MULTILINE)[0]
         lines = self.read_until(['sh', '-c'], text, 'build.done')
         self.assertRegex(lines[0], r'^{"id":1}retry: 3000$')
-        self.assertRegex(lines[1], r'^id: 1@\w{8}$')
-        self.assertRegex(lines[2], r'^data: {"id":1,.*"data":{"seconds":812},"topic":"build.done"')
+        self.assertRegex(lines[1], r'^data: {"id":1,.*"data":{"seconds":812},"topic":"build.done"')
 
     def test_the_lines_for_tcp_open_the_port(self):
         """The shell has no systemd, so a headwayd that replaces the first one is the restart."""

@@ -40,9 +40,10 @@ DRIVERS = {
     "aiohttp": ("python", "aiohttp"),
     "curl": ("python", "curl"),
 }
-# These depend on idLast, on lastEventId and on the charset.
+# These depend on the order of the lines, on lastEventId and on the charset.
 SAMPLE = "fetch-event-source", "polyfill", "requests"
-NEEDS = {"`idLast=1`", "reconnect", "read timeout", "bytes", "long lines", "envelope", "timer"}
+TAKE_THE_ID_AT_ONCE = "fetch-event-source", "datastar", "eventsource-2"
+NEEDS = {"reconnect", "read timeout", "bytes", "long lines", "envelope", "timer"}
 MODULES = ["module:requests", *["module:httpx", "module:aiohttp", "curl"] * IS_LONG]
 
 
@@ -88,8 +89,6 @@ class Reader:
         if self.format == "data":
             name = "datastar-merge-fragments" if bus == "datastar" else "message"
             url += f"&format=data&event={name}"
-        if "`idLast=1`" in self.needs:
-            url += "&idLast=1"
         if self.client in ("chromium", "datastar"):
             answer = test.headwayd.http("POST", "/tickets", {"bus": bus, "origin": test.origin})
             url += f"&ticket={answer.json()['ticket']}"
@@ -256,16 +255,14 @@ class Clients(harness.Case):
             reader.relay.cut()
 
     def test_cut_inside_the_data(self):
-        self.start("`idLast=1`", "envelope")
+        self.start("envelope")
         self.cut(rb"(?s)upper.*?low")
         for reader in self.finish():
             with self.subTest(reader.name):
                 if reader.lacks == "envelope":
                     self.assert_got(reader, ["first", "before", "upper\nupper\nlower", "final"])
                 else:
-                    self.assert_got(
-                        reader, ["first", "before", "final"] if reader.lacks else self.sent
-                    )
+                    self.assert_got(reader, self.sent)
 
     @long
     def test_cut_before_the_blank_line(self):
@@ -274,7 +271,7 @@ class Clients(harness.Case):
         self.cut(rb"(?s)lower.*?\n(?=\n)")
         for reader in self.finish():
             with self.subTest(reader.name):
-                if "`idLast=1`" in reader.needs:
+                if reader.client in TAKE_THE_ID_AT_ONCE:
                     self.assertNotIn("upper\nlower", reader.texts())
                 else:
                     self.assert_got(reader, self.sent)

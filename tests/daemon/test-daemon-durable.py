@@ -245,7 +245,7 @@ class DurableTest(DurableCase):
             while b"replay_complete" not in stream.body:
                 self.assertTrue(stream.read())
             found = re.findall(r'^id: (\d+)|"reason":"(\w+)"', stream.body.decode(), re.MULTILINE)
-            self.assertEqual(" ".join(map("".join, found)), "1 2 3 5 damaged 6 7 8 9 9")
+            self.assertEqual(" ".join(map("".join, found)), "1 2 3 damaged 5 6 7 8 9 9")
         self.assertEqual(re.findall("stored events .* are damaged", daemon.errors()), ['stored events 4 to 5 of bus "orders" are damaged'])
 
     def test_a_publish_with_a_key_counts_once(self) -> None:

@@ -73,12 +73,12 @@ class StreamCase(Case):
         reading.join(PATIENCE)
         body = sse.finish()
         self.assertTrue(stream.is_complete)
-        self.assertTrue(body.startswith(RETRY + b"id: 1@"))
+        self.assertTrue(body.startswith(RETRY + b'data: {"id":1,'))
         # The last word of each reader has its own time, and only HTTP begins with the position.
         frames = body[len(RETRY):].split(b"\n\n")[:-2]
         self.assertEqual(len(frames), 10001)
         self.assertTrue(frames == stream.body.split(b"\n\n")[1:-2], "OpenStream and HTTP differ")
-        data = [frame.partition(b"\ndata: ")[2] for frame in frames]
+        data = [frame.removeprefix(b"data: ").partition(b"\nid: ")[0] for frame in frames]
         self.assertTrue(data == lines.finish().split(b"\n")[:-2], "ndjson and sse differ")
         self.assert_clean(daemon)
 

@@ -66,9 +66,9 @@ def frames_of(data):
     assert data.startswith(RETRY) and data.endswith(b'\n\n'), (data[:100], data[-100:])
     frames = []
     for text in data[len(RETRY):].split(b'\n\n')[:-1]:
-        match = re.fullmatch(rb'(?:id: ([0-9]+)@\w{8}\n)?data: (.*)', text)
+        match = re.fullmatch(rb'data: (.*)(?:\nid: ([0-9]+)@\w{8})?', text)
         assert match, text
-        frames.append(match.groups())
+        frames.append(match.group(2, 1))
     return frames
 
 
@@ -257,7 +257,7 @@ def one_that_never_reads_ends_between_frames(server, name):
             bus.publish_many([('t', json.dumps('x' * (i * 131 % 9000))) for i in range(1000)])
             wait_until(lambda subscription=subscription: is_gone(subscription))
             data = Reader(end).finish()
-            assert data.endswith(b'}\n\n' if form == 'sse' else b'}\n'), data[-100:]
+            assert data.endswith(b'\n\n' if form == 'sse' else b'}\n'), data[-100:]
     finally:
         client.test('SetStreamTimes', '(uuu)', 15000, 60000, 5000)
 

@@ -121,11 +121,15 @@ test_gap_only_if_the_range_reaches_it (void)
   g_auto (TestHistory) h = test_history_new (3, FALSE);
 
   publish (&h, "aaaaaa");
-  g_assert_false (has_notice (&h, "{'last-event-id': <uint64 1>, 'last': <uint64 3>}", "gap"));
-  g_assert_true (has_notice (&h, "{'last-event-id': <uint64 1>, 'last': <uint64 4>}",
-                             "gap{reason:ring,count:2,firstId:2,lastId:3}@3 #4"));
-  g_assert_true (has_notice (&h, "{'last-event-id': <uint64 99>, 'last': <uint64 1>}",
-                             "gap{reason:unknown_position}@3 #6"));
+  g_assert_false (
+    has_notice (&h, "{'last-event-id': <uint64 1>, 'last': <uint64 3>, 'before': <uint64 100>}",
+                "gap"));
+  g_assert_true (
+    has_notice (&h, "{'last-event-id': <uint64 1>, 'last': <uint64 4>, 'before': <uint64 100>}",
+                "gap{reason:ring,count:2,firstId:2,lastId:3}@3 #4"));
+  g_assert_true (
+    has_notice (&h, "{'last-event-id': <uint64 99>, 'last': <uint64 1>, 'before': <uint64 100>}",
+                "gap{reason:unknown_position}@3 #6"));
 }
 
 /* Returns: the number of events of a history-only @reader, (transfer full). */

@@ -110,9 +110,9 @@ test_errors_show_a_valid_form (void)
 static void
 test_url (void)
 {
-  g_auto (Parsed) parsed = parse (
-    HW_READ_EVENTS,
-    "topic=a,b&topic=c&types=x,y&types=z&after=7@1a2b3c4d&since=10s&last=3&fair=0&maxQueued=65536");
+  g_auto (Parsed) parsed =
+            parse (HW_READ_EVENTS, "topic=a,b&topic=c&types=x,y&types=z&after=7@1a2b3c4d&before=9&"
+                                   "since=10s&last=3&fair=0&maxQueued=65536");
   const HwSubscribeOptions *options = &parsed.request.options;
 
   g_assert_no_error (parsed.error);
@@ -143,6 +143,40 @@ test_resume_drops_last (void)
   g_assert_cmpuint (request.options.cursor.last_event_id, ==, 5);
 }
 
+static void
+test_a_position_wins (void)
+{
+#define RANGE "'last': <uint64 3>, 'since': <uint64 1>}"
+  static const struct
+  {
+    HwReadCall call;
+    const char *text;
+    gboolean wins;
+  } cases[] = {
+    { HW_READ_EVENTS, "after=7&last=3&since=10s", TRUE },
+    { HW_READ_EVENTS, "after=0@1a2b3c4d&last=3&since=10s", TRUE },
+    { HW_READ_LOG, "after=7@1a2b3c4d&last=3&since=10s&until=1s", TRUE },
+    { HW_READ_LOG, "after=0&last=3&since=10s", FALSE },
+    { HW_READ_LOG, "after=7&before=20&last=3&since=10s", FALSE },
+    { HW_READ_SUBSCRIBE, "{'last-event-id': <uint64 7>, " RANGE, TRUE },
+    { HW_READ_SUBSCRIBE, "{'last-event-id': <uint64 0>, 'epoch': <'1a2b3c4d'>, " RANGE, TRUE },
+    { HW_READ_SUBSCRIBE, "{'last-event-id': <uint64 0>, " RANGE, FALSE },
+    { HW_READ_SUBSCRIBE, "{'epoch': <'1a2b3c4d'>, " RANGE, FALSE },
+    { HW_READ_FETCH, "{'epoch': <'1a2b3c4d'>, " RANGE, TRUE },
+    { HW_READ_FETCH, "{" RANGE, FALSE },
+  };
+#undef RANGE
+
+  for (guint i = 0; i < G_N_ELEMENTS (cases); i++)
+    {
+      g_auto (Parsed) parsed = parse (cases[i].call, cases[i].text);
+
+      g_assert_no_error (parsed.error);
+      g_assert_cmpint (parsed.request.options.range.has_last, ==, !cases[i].wins);
+      g_assert_cmpint (parsed.request.options.range.since_us > 0, ==, !cases[i].wins);
+    }
+}
+
 int
 main (int argc, char **argv)
 {
@@ -151,5 +185,6 @@ main (int argc, char **argv)
   g_test_add_func ("/request/errors-show-a-valid-form", test_errors_show_a_valid_form);
   g_test_add_func ("/request/url", test_url);
   g_test_add_func ("/request/resume-drops-last", test_resume_drops_last);
+  g_test_add_func ("/request/a-position-wins", test_a_position_wins);
   return g_test_run ();
 }

@@ -48,8 +48,8 @@ def a_frame_has_a_position_and_its_type_in_the_json():
         epoch = server.create("b")["epoch"]
         with open_stream(server) as stream:
             server.publish("b", {"type": "foo", "data": 1, "_meta": {"serverTimestamp": 1}})
-            assert stream.next().raw == (b'id: 1@%s\ndata: {"id":1,"v":1,"type":"foo","data":1,'
-                                         b'"_meta":{"serverTimestamp":1}}\n\n' % epoch[:8].encode())
+            assert stream.next().raw == (b'data: {"id":1,"v":1,"type":"foo","data":1,'
+                                         b'"_meta":{"serverTimestamp":1}}\nid: 1@%s\n\n' % epoch[:8].encode())
 
 
 @test
@@ -82,12 +82,12 @@ def a_stream_of_new_events_begins_with_its_position():
         epoch = server.create("b")["epoch"]
         for last in (0, 3):
             with server.stream("b", root="bus") as stream:
-                head, data = stream.next().raw.split(b"\n", 1)
-                assert head == b"id: %d@%s" % (last, epoch[:8].encode()), head
+                data, end = stream.next().raw.split(b"\n", 1)
+                assert end == b"id: %d@%s\n\n" % (last, epoch[:8].encode()), end
                 assert data.startswith(b'data: {"resumeId":%d,"v":1,"type":"position","data":{}' % last), data
                 server.publish("b", 1, 2, 3)
                 assert stream.ids(3) == [last + 1, last + 2, last + 3]
-            with open_stream(server, headers=[("Last-Event-ID", head[4:].decode())]) as stream:
+            with open_stream(server, headers=[("Last-Event-ID", end[4:].strip().decode())]) as stream:
                 assert stream.ids(3) == [last + 1, last + 2, last + 3]
 
 
@@ -183,7 +183,7 @@ def a_stream_waits_for_its_bus():
             epoch = server.info("new")["epoch"]
             for one in (stream, other):
                 frame = next(frame for frame in iter(one.next, None) if frame.id)
-                assert frame.raw.startswith(b"id: 1@%s\n" % epoch[:8].encode()), frame.raw
+                assert frame.raw.endswith(b"\nid: 1@%s\n\n" % epoch[:8].encode()), frame.raw
 
 
 @test
@@ -203,7 +203,7 @@ def what_is_missing_is_told_in_its_place():
                 if gap is not None:
                     frame = stream.next()
                     assert (frame.type, frame.data) == ("gap", gap), (after, frame)
-                    assert frame.raw.startswith(b"id: 2@%s\n" % epoch[:8].encode()), frame.raw
+                    assert frame.raw.endswith(b"\nid: 2@%s\n\n" % epoch[:8].encode()), frame.raw
                 if after == "0":
                     assert stream.next().data == {"truncated": True}
                 assert stream.ids(3) == [3, 4, 5], after
@@ -268,7 +268,7 @@ def fair_readers_resume_from_positions():
         epoch = server.create("b")["epoch"]
         with open_stream(server, query="?fair=1") as stream:
             server.publish("b", 1)
-            assert stream.next().raw.startswith(b'id: 1@%s\ndata: {"id":1,"seq":1,' % epoch[:8].encode())
+            assert re.fullmatch(rb'data: {"id":1,"seq":1,.*\nid: 1@%s\n\n' % epoch[:8].encode(), stream.next().raw)
 
 
 sys.exit(main())

@@ -135,7 +135,7 @@ class DataTest(DaemonCase):
 
         return read
 
-    def test_id_last_moves_only_that_line_in_every_kind_of_stream(self):
+    def test_the_id_comes_last_in_every_kind_of_stream_whatever_id_last_says(self):
         self.publish_at_random(20)
         self.publish("x" * 300000)
         self.ask("PUT", "/bus/b/snapshot", {"large": "y" * 300000}, 204)
@@ -143,7 +143,7 @@ class DataTest(DaemonCase):
 
         def open_pairs(*starts):
             return [
-                [self.read_frames(query + last, Prefer=prefer) for last in ("", "&idLast=1")]
+                [self.read_frames(query + last, Prefer=prefer) for last in ("", "&idLast=0")]
                 for start, form, (mode, prefer) in itertools.product(
                     starts, formats, (("", ""), ("&fair=1", "unchunked"))
                 )
@@ -151,10 +151,12 @@ class DataTest(DaemonCase):
             ]
 
         def compare(pairs):
-            for usual, moved in pairs:
-                expected = [sorted(lines, key=lambda line: line[:3] == b"id:") for lines in usual()]
-                self.assertGreater(len(expected), 3)
-                self.assertEqual(moved(), expected)
+            for usual, with_parameter in pairs:
+                frames = usual()
+                self.assertGreater(sum(lines[-1].startswith(b"id: ") for lines in frames), 2)
+                for lines in frames:
+                    self.assertNotIn(b"id:", [line[:3] for line in lines[:-1]])
+                self.assertEqual(with_parameter(), frames)
 
         # These end first, because a close gives a stream that is still replaying another reason.
         compare(open_pairs("after=0&follow=0"))
@@ -170,7 +172,7 @@ class DataTest(DaemonCase):
             ("", {}, [b"message", b"cpu"]),
             ("&event=message", {}, [b"message", b"message"]),
             ("", {"HX-Request": "true"}, [None, b"cpu"]),
-            ("&event=message&idLast=1", {"HX-Request": "true"}, [None, None]),
+            ("&event=message", {"HX-Request": "true"}, [None, None]),
             ("&event=n", {"HX-Request": "true"}, [b"n", b"n"]),
         ):
             frames = self.read_frames(f"format=data&follow=0{query}", **headers)()

@@ -45,6 +45,19 @@ class LogCase(DaemonCase):
 
 
 class PageTest(LogCase):
+    def test_a_position_wins_over_last_and_since(self):
+        self.publish(1, 2)
+        position = self.page("last=1")["next"]
+        self.publish(3, 4, 5)
+        for start in "last=1", "last=0", "since=@9999999999":
+            query = f"after={position}&{start}"
+            self.assertEqual(self.read(query), [3, 4, 5])
+            self.assertEqual(data_of(self.stream(f"/bus/b/events?{query}")[:-1]), [3, 4, 5])
+        self.assertEqual(self.read("after=0&last=1"), [5])
+        resumed = self.stream("/bus/b/events?last=1", **{"Last-Event-ID": "0"})
+        self.assertEqual(data_of(resumed[:-1]), [5])
+        self.assertEqual(self.read(f"after={position}&last=1&before=5"), [4])
+
     def test_a_page_has_events_and_the_next_position(self):
         epoch = self.ask("PUT", "/bus/b", status=201)["epoch"][:8]
         self.assertEqual(
@@ -116,7 +129,7 @@ class PageTest(LogCase):
         self.assertEqual(
             (answer.headers["Transfer-Encoding"], answer.headers["Connection"]), (None, "close")
         )
-        self.assertRegex(answer.body, rb'(?s)^retry: 3000\nid: 1@.*"reason":"end".*\n\n$')
+        self.assertRegex(answer.body, rb'(?s)^retry: 3000\ndata: {"id":1,.*"reason":"end".*\n\n$')
 
     def test_a_truncated_replay_says_so_first_and_without_a_position(self):
         self.ask("PUT", "/bus/b", {"ringSize": 3}, 201)
@@ -276,14 +289,13 @@ class FairTest(LogCase):
     def test_an_event_that_overtakes_the_first_one_has_a_position(self):
         self.publish("x" * 200000, principal="large")
         self.publish("small", principal="small")
-        path, headers = "/bus/b/events?fair=1&last=2", {}
-        for line in self.get(path):
-            if line.startswith(b"id: "):
-                headers["Last-Event-ID"] = line[4:].strip()
-            if line.startswith(b'data: {"seq":2,'):
-                break
+        path = "/bus/b/events?fair=1&last=2"
+        lines = self.get(path)
+        next(line for line in lines if line.startswith(b'data: {"seq":2,'))
+        position = next(lines).removeprefix(b"id: ").strip()
+        self.assertRegex(position, b"^0@")
         self.publish(3, 4)
-        resumed = self.stream(path, **headers)
+        resumed = self.stream(path, **{"Last-Event-ID": position})
         self.assertCountEqual([event["seq"] for event in resumed[:-1]], [1, 2, 3, 4])
 
 

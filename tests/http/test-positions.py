@@ -25,7 +25,9 @@ class PositionCase(DaemonCase):
                 if line.startswith(b"id: "):
                     position = line[4:].decode().strip()
                 elif line.startswith(b"data: "):
-                    yield json.loads(line[6:]), position
+                    envelope = json.loads(line[6:])
+                elif line == b"\n":
+                    yield envelope, position
 
     def replay(self, query="", position=None):
         """Returns the data of the events and the reasons of the gaps, and the last position."""

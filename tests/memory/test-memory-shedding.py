@@ -181,12 +181,6 @@ class Crowd(MemoryCase):
             self.writer.publish((b"~" * 999 + b"\n") * (LARGE // 1000))
         self.assert_replays(60, 4, "format=data", step=1)
 
-    def test_large_events_with_the_id_last(self) -> None:
-        self.begin(Token, LIMIT)
-        for _ in range(4):
-            self.writer.publish(b"~" * LARGE)
-        self.assert_replays(60, 4, "idLast=1", step=1)
-
     def test_large_snapshot(self) -> None:
         self.begin(Token, LIMIT)
         self.writer.publish(b"~")

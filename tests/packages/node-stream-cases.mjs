@@ -355,7 +355,7 @@ export async function noParameterOfTheUrlRepeatsEvents(bus) {
       });
     });
   const starts = ['lastEventId=0', 'after=0', 'last=4', 'since=1h', 'values=1'];
-  const ways = ['', 'fair=1', 'mode=routed', 'mode=broadcast', 'maxQueued=16', 'idLast=1'];
+  const ways = ['', 'fair=1', 'mode=routed', 'mode=broadcast', 'maxQueued=16'];
   const read = async (query) => {
     const ids = [];
     for await (const { id, seq } of subscribe(`${proxy.address}/bus/${bus}/events?${query}`))

@@ -182,26 +182,6 @@ test_only_equal_frames_are_shared (Fixture *self, gconstpointer data)
   g_assert_true (a != b && a == c);
 }
 
-static void
-test_id_last_is_shared_and_copies_no_data (Fixture *self, gconstpointer data)
-{
-  g_autoptr (HwEvent) event = new_event (self, 7, 20000);
-  g_autoptr (HwFrame) usual = hw_frame_cache_get (self->cache, event, 7, "c0ffee12");
-
-  /* The second round follows the end of the first one's frame. */
-  for (guint round = 0; round < 2; round++)
-    {
-      g_autoptr (HwFrame) first = hw_frame_move_id_last (hw_frame_ref (usual));
-      g_autoptr (HwFrame) second = hw_frame_move_id_last (hw_frame_ref (usual));
-      struct iovec pieces[HW_FRAME_PIECES];
-
-      g_assert_true (first == second);
-      g_assert_cmpuint (hw_frame_get_pieces (first, HW_STREAM_FORMAT_SSE, pieces), ==, 3);
-      g_assert_true (pieces[1].iov_base == usual->bytes + usual->line_offset - strlen ("data: "));
-      g_assert_cmpmem (pieces[2].iov_base, pieces[2].iov_len, "id: 7@c0ffee12\n\n", 16);
-    }
-}
-
 int
 main (int argc, char **argv)
 {
@@ -216,7 +196,6 @@ main (int argc, char **argv)
        test_plain_data_is_shared_and_names_are_not_kept);
   ADD ("stalled-readers-share-a-large-frame", test_stalled_readers_share_a_large_frame);
   ADD ("only-equal-frames-are-shared", test_only_equal_frames_are_shared);
-  ADD ("id-last-is-shared-and-copies-no-data", test_id_last_is_shared_and_copies_no_data);
 #undef ADD
   return g_test_run ();
 }

@@ -59,8 +59,9 @@ test_a_position_in_place_of_the_type (void)
   hw_event_set_id (event, 1);
   frame = hw_frame_new (event, 1, "0123abcd-4567");
   assert_frame (
-    frame, "id: 1@0123abcd\ndata: "
-           "{\"id\":1,\"v\":1,\"type\":\"foo\",\"data\":1,\"_meta\":{\"serverTimestamp\":1}}\n\n");
+    frame,
+    "data: {\"id\":1,\"v\":1,\"type\":\"foo\",\"data\":1,\"_meta\":{\"serverTimestamp\":1}}\n"
+    "id: 1@0123abcd\n\n");
 }
 
 /* Checks the bytes of each format; @body is that of SSE. */
@@ -69,7 +70,8 @@ assert_pieces (const HwFrame *frame, const char *body)
 {
   g_autofree char *chunk =
     g_strdup_printf ("%" G_GSIZE_MODIFIER "x\r\n%s\r\n", strlen (body), body);
-  g_autofree char *line = g_strndup (strstr (body, "{"), strlen (strstr (body, "{")) - 1);
+  const char *envelope = strchr (body, '{');
+  g_autofree char *line = g_strndup (envelope, strcspn (envelope, "\n") + 1);
   const char *texts[] = { chunk, chunk, chunk, body, body, body, line };
 
   for (int format = 0; format < HW_N_STREAM_FORMATS; format++)
@@ -111,6 +113,41 @@ test_a_head_of_its_own (void)
     shared,
     "id: 12\nevent: foo\ndata: "
     "{\"id\":12,\"v\":1,\"type\":\"foo\",\"data\":1,\"_meta\":{\"serverTimestamp\":1}}\n\n");
+}
+
+static void
+test_an_id_line_of_its_own (void)
+{
+#define REST ",\"v\":1,\"type\":\"foo\",\"data\":1,\"_meta\":{\"serverTimestamp\":1}}\n"
+  static const struct
+  {
+    guint64 resume_id;
+    const char *body;
+  } cases[] = {
+    { 0, "data: {\"seq\":12" REST "\n" },
+    { 7, "data: {\"id\":7,\"seq\":12" REST "id: 7@c0ffee12\n\n" },
+    { 12, "data: {\"id\":12,\"seq\":12" REST "id: 12@c0ffee12\n\n" },
+    { HW_RESUME_FROM_START, "data: {\"seq\":12" REST "id: 0@c0ffee12\n\n" },
+  };
+  g_autoptr (HwPrincipalTable) principals = hw_principal_table_new ();
+  g_autoptr (HwEvent) event = new_event (principals, "foo", "1");
+  g_autoptr (HwFrame) shared = NULL;
+  g_autoptr (HwFrame) value = NULL;
+
+  hw_event_set_id (event, 12);
+  shared = hw_frame_new (event, 12, "c0ffee12");
+  assert_pieces (shared, "data: {\"id\":12" REST "id: 12@c0ffee12\n\n");
+  value = hw_frame_new_with_epoch (shared, event, "c0ffee12_90");
+  assert_pieces (value, "data: {\"id\":12" REST "id: 12@c0ffee12_90\n\n");
+  for (guint i = 0; i < G_N_ELEMENTS (cases); i++)
+    {
+      g_autoptr (HwFrame) frame =
+                   hw_frame_new_headed (shared, event, cases[i].resume_id, "c0ffee12");
+
+      assert_pieces (frame, cases[i].body);
+      g_assert_true (frame->rest == shared);
+    }
+#undef REST
 }
 
 static void
@@ -178,6 +215,7 @@ main (int argc, char **argv)
   g_test_add_func ("/wire/sse-frame/a-position-in-place-of-the-type",
                    test_a_position_in_place_of_the_type);
   g_test_add_func ("/wire/sse-frame/a-head-of-its-own", test_a_head_of_its_own);
+  g_test_add_func ("/wire/sse-frame/an-id-line-of-its-own", test_an_id_line_of_its_own);
   g_test_add_func ("/wire/sse-frame/synthetic-events-have-no-id-line",
                    test_synthetic_events_have_no_id_line);
   g_test_add_func ("/frame/synthetic-events-say-where-to-resume",

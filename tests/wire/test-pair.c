@@ -176,8 +176,8 @@ test_sse_begins_with_retry (Fixture *self, gconstpointer data)
 
   publish (self, 1, 1);
   text = read_all (self, &code);
-  g_assert_true (g_str_has_prefix (text->str, "retry: 3000\nid: 1@epoch\ndata: {\"id\":1,"));
-  g_assert_true (g_str_has_suffix (text->str, "}\n\n"));
+  g_assert_true (g_str_has_prefix (text->str, "retry: 3000\ndata: {\"id\":1,"));
+  g_assert_true (g_str_has_suffix (text->str, "}\nid: 1@epoch\n\n"));
 }
 
 static void
@@ -225,7 +225,7 @@ test_a_reader_that_stops (Fixture *self, gconstpointer data)
   g_assert_cmpint (code, ==, 0);
   g_assert_cmpint ((int) text->len, ==, waiting);
   g_assert_true (
-    g_str_has_suffix (text->str, kind->format == HW_STREAM_FORMAT_NDJSON ? "}\n" : "}\n\n"));
+    g_str_has_suffix (text->str, kind->format == HW_STREAM_FORMAT_NDJSON ? "}\n" : "@epoch\n\n"));
 }
 
 /* With `max-queued` its queue fills: a warning, the end, and the end is told if it reads within the
@@ -436,7 +436,7 @@ begin_frame (Fixture *self, gsize size)
   g_assert_cmpint (recv (self->fd, start, sizeof start, MSG_DONTWAIT), ==, sizeof start);
   g_assert_nonnull (g_strstr_len (start, sizeof start, "\n{\"id\":2,") != NULL
                       ? start
-                      : g_strstr_len (start, sizeof start, "\nid: 2@"));
+                      : g_strstr_len (start, sizeof start, "\ndata: {\"id\":2,"));
   turn ();
   g_assert_true (self->writer->is_blocked);
   hw_subscription_end (self->subscription, FALSE);
@@ -455,7 +455,8 @@ begin_linger (Fixture *self, gsize size)
 static gboolean
 is_whole (const GString *text, const Kind *kind)
 {
-  return g_str_has_suffix (text->str, kind->format == HW_STREAM_FORMAT_NDJSON ? "}\n" : "}\n\n");
+  return g_str_has_suffix (text->str,
+                           kind->format == HW_STREAM_FORMAT_NDJSON ? "}\n" : "@epoch\n\n");
 }
 
 static void
@@ -477,7 +478,7 @@ test_a_begun_frame_is_finished (Fixture *self, gconstpointer data)
   g_assert_cmpint (code, ==, 0);
   g_assert_true (is_whole (text, kind));
   /* Its data was begun before, and no frame stands behind it. */
-  g_assert_cmpuint (count (text, "\n"), ==, kind->format == HW_STREAM_FORMAT_NDJSON ? 1 : 2);
+  g_assert_cmpuint (count (text, "\n"), ==, kind->format == HW_STREAM_FORMAT_NDJSON ? 1 : 3);
   g_assert_cmpuint (text->len, >, VERY_LARGE - 1024);
   g_assert_null (self->writer);
   g_assert_cmpuint (hw_stream_hub_get_stats (self->hub)->streams, ==, 0);
@@ -561,7 +562,7 @@ test_the_hub_goes_while_one_lingers (Fixture *self, gconstpointer data)
   text = read_all (self, &code);
   g_assert_cmpint (code, ==, 0);
   g_assert_true (is_whole (text, kind));
-  g_assert_cmpuint (count (text, "\n"), ==, kind->format == HW_STREAM_FORMAT_NDJSON ? 1 : 2);
+  g_assert_cmpuint (count (text, "\n"), ==, kind->format == HW_STREAM_FORMAT_NDJSON ? 1 : 3);
 }
 
 static void

@@ -74,7 +74,8 @@ gboolean hw_subscribe_request_set_text (
   HwSubscribeRequest *self, const char *parameter, const char *text, HwInstant now, GError **error);
 
 /* Makes a client that reconnects resume after @id, whatever `after`, `last` and `since` in its URL
- * say. Call this after setting the options. @epoch: (nullable): borrowed. */
+ * say. A plain 0 replaces only `after`. Call this after setting the options.
+ * @epoch: (nullable): borrowed. */
 void hw_subscribe_request_resume (HwSubscribeRequest *self, guint64 id, const char *epoch);
 
 /* Checks that the options fit together, and completes `options`. FALSE with INVALID_OPTION,
