@@ -532,7 +532,12 @@ def add_case(file, name, is_long):
     setattr(Cases, f"test_{name}", case)
 
 
-for file in "node-cases.mjs", "node-publisher-cases.mjs", "node-stream-cases.mjs":
+for file in (
+    "node-cases.mjs",
+    "node-publisher-cases.mjs",
+    "node-start-cases.mjs",
+    "node-stream-cases.mjs",
+):
     with open(f"{rig.HERE}/{file}", encoding="utf-8") as cases:
         found = re.findall(r"(?m)^(// @long\n)?export async function (\w+)", cases.read())
     for mark, name in found:

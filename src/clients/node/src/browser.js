@@ -388,6 +388,9 @@ class Seen {
   }
 }
 
+/** Ends a connection that has reached headwayd after a publish of the same client. */
+class Overtaken extends Error {}
+
 /**
  * Turns the frames of successive connections into events, and resumes after each interruption.
  *
@@ -402,6 +405,8 @@ export class Subscription {
    * @type {string | undefined}
    */
   #position;
+  /** Undefined once the subscription has taken it into account. */
+  #pendingStart;
   #lost = 0;
   #source;
   #options;
@@ -447,6 +452,7 @@ export class Subscription {
       );
     this.#source = source;
     this.#options = options;
+    this.#pendingStart = options.pendingStart;
     if (options.isFair) this.#seen = new Seen();
   }
 
@@ -466,6 +472,7 @@ export class Subscription {
       const finish = events[name].bind(events);
       events[name] = (/** @type {Data} */ value) => {
         this.#stop.abort();
+        this.#pendingStart?.decide('');
         return finish(value);
       };
     }
@@ -487,12 +494,14 @@ export class Subscription {
           // complete.
           if (this.#stop.signal.aborted && follows) return;
           this.#stop.signal.throwIfAborted();
+          if (error instanceof Overtaken) continue;
           if (!this.#source.recover?.(error)) await this.#pause(error, parser.pauseMs);
         }
       }
     } finally {
       unwatch();
       stop();
+      this.#pendingStart?.decide('');
     }
   }
 
@@ -521,6 +530,7 @@ export class Subscription {
   async *#read(parser) {
     const { signal } = this.#stop;
     signal.throwIfAborted();
+    if (this.#pendingStart?.position) this.#startAt(this.#pendingStart.position);
     const connection = await this.#source.open(this.#position, signal);
     try {
       const head = await connection.response;
@@ -590,8 +600,32 @@ export class Subscription {
     });
   }
 
+  /** @param {string} position */
+  #startAt(position) {
+    const [lastId, epoch] = position.split('@');
+    // This form asks for all values, and then for the events after `lastId`.
+    const wantsValues = this.#options.tracksValues && lastId !== '0';
+    this.#position = wantsValues ? `0@${epoch}_${lastId}` : position;
+    this.#pendingStart = undefined;
+  }
+
+  /**
+   * Checks a connection that was opened without a position against the client's publishes.
+   * @param {number} lastId of the bus when the connection began, or Infinity if it did not exist
+   */
+  #heedStart(lastId) {
+    const position = this.#pendingStart?.decide('');
+    this.#pendingStart = undefined;
+    if (position === null)
+      this.#noteLoss(-1, 'a publish of this client could not wait for the subscription');
+    if (!position || parseInt(position) >= lastId) return;
+    this.#startAt(position);
+    throw new Overtaken();
+  }
+
   /** @param {Head} head */
   #noteAccepted({ headers }) {
+    this.#heedStart(Number(headers['headway-last-id'] ?? Infinity));
     const exists = 'headway-last-id' in headers;
     if (this.#busExisted && !exists) this.#noteLoss(-1, 'the bus no longer exists');
     this.#busExisted = exists;

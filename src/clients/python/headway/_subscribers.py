@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Any, AsyncGenerator, Callable, Generator
 from ._endpoint import Endpoint
 from ._http import Connection
 from ._pool import connect, new_queue
+from ._starts import Start
 from ._stream import Subscription
 from ._types import Error, Event
 
@@ -118,8 +119,13 @@ class Events(Generator[Event, None, None]):
     """A generator that survives a TimeoutError, and that any thread can close."""
 
     def __init__(
-        self, endpoint: Endpoint, begin: Callable[[], Subscription], timeout: float
+        self,
+        endpoint: Endpoint,
+        begin: Callable[[], Subscription],
+        start: Start | None,
+        timeout: float,
     ) -> None:
+        self._start = start
         self._reader = reader = _Reader(endpoint, begin)
         self._events = reader.read() if timeout == math.inf else reader.read_with_timeout(timeout)
         self._is_closed = False
@@ -143,6 +149,8 @@ class Events(Generator[Event, None, None]):
 
     def close(self) -> None:
         self._is_closed = True
+        if self._start is not None:
+            self._start.decide("")
         self._reader.stop()
         # ValueError means that the generator is running in another thread, where it will end.
         with contextlib.suppress(ValueError):
