@@ -86,6 +86,17 @@ class History(Case):
         )
         self.assertEqual(self.output(program), ["3", "[4, 5, 6]"])
 
+    def test_a_position_other_than_0_wins_over_last(self):
+        self.run_headway("pub", "b", "--ndjson", stdin=topic_lines(range(5)))
+        program = self.script(
+            """
+            for position in '2', '0':
+                events = Headway.Subscription(
+                    client=client, bus='b', position=position, last=1, follow=False)
+                print([event.id for event in events])"""
+        )
+        self.assertEqual(self.output(program), ["[3, 4, 5]", "[5]"])
+
     def test_last_is_not_applied_again_after_a_restart(self):
         self.run_headway("pub", "b", "--ndjson", stdin=topic_lines(range(3)))
         program = self.script(
