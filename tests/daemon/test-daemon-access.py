@@ -238,6 +238,16 @@ class RulesTest(Case):
         daemon.kill(signal.SIGHUP)
         wait_until(lambda: "previous rules still apply" in self.explain("", "", "", "")[1], "a word of the mistake")
 
+    def test_an_emptied_file_of_the_folder_grants_nothing(self) -> None:
+        os.mkdir(f"{self.folder}/access.d")
+        for user in 7, 8:
+            pathlib.Path(self.folder, f"access.d/{user}.conf").write_text(f"[access]\nr{user} = uid:{user} publish b\n", encoding="ascii")
+        self.run_daemon(f"--config={self.config('')}")
+        self.assertTrue(self.explain("uid:7", "publish", "b", "")[0])
+        pathlib.Path(self.folder, "access.d/7.conf").write_bytes(b"")
+        wait_until(lambda: not self.explain("uid:7", "publish", "b", "")[0], "no rule")
+        self.assertTrue(self.explain("uid:8", "publish", "b", "")[0])
+
     def test_files_of_the_folder_come_and_go(self) -> None:
         self.run_daemon(f"--config={self.config('')}")
         self.assertFalse(self.explain("uid:7", "publish", "b", "")[0])
