@@ -516,6 +516,10 @@ class SilenceTest(PageCase):
 
 
 class ProxyTest(PageCase):
+    @property
+    def ready(self):
+        return self.headwayd.ready
+
     def connect(self):
         return rig.Daemon.connect(types.SimpleNamespace(socket=f'{self.folder}/headway/http.sock'))
 
@@ -572,7 +576,8 @@ class ProxyTest(PageCase):
     def test_streams_pass_a_compressing_proxy_also_after_a_restart(self):
         address = f'http://127.0.0.1:{harness.free_port()}'
         self.shell('cat > Caddyfile', f'{{\nadmin off\n}}\n{address} {{\nbind 127.0.0.1\nencode zstd gzip\n'
-                   f'reverse_proxy unix/{self.folder}/headway/http.sock\n}}\n')
+                   f'reverse_proxy unix/{self.folder}/headway/http.sock {{\n'
+                   f'header_up Authorization "Bearer {self.headwayd.token}"\n}}\n}}\n')
         self.start('caddy', 'run').wait_error('serving initial configuration')
         self.open_behind(address)
         printed = self.shell(f'headway --http={address} sub news --last=3 --count=3')

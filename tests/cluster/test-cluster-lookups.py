@@ -26,12 +26,12 @@ class LookupTest(ClusterCase):
         self.a.request("POST", f"/bus/{bus}/events", {"topic": "t", "data": 7, "retain": True})
         return bus
 
-    def send(self, bus, token=None):
+    def send(self, bus, token=None, query=""):
         peer = self.enterContext(socket.socket(socket.AF_UNIX))
         peer.connect(self.b.daemon.socket)
         peer.settimeout(30)
         header = f"Authorization: Bearer {token}\r\n" if token else ""
-        peer.sendall(f"GET /bus/{bus} HTTP/1.1\r\nHost: localhost\r\n{header}\r\n".encode())
+        peer.sendall(f"GET /bus/{bus}{query} HTTP/1.1\r\nHost: localhost\r\n{header}\r\n".encode())
         return peer
 
     @contextlib.contextmanager
@@ -156,7 +156,7 @@ class LookupTest(ClusterCase):
         ticket = self.b.request("POST", "/tickets", order, Authorization=f"Bearer {token}")[1]
         with self.stalled_database():
             self.b.daemon.process.send_signal(signal.SIGSTOP)
-            waiting = [self.send("jobs", ticket["ticket"]) for _ in range(512)]
+            waiting = [self.send("jobs", token, f"?ticket={ticket['ticket']}") for _ in range(512)]
             self.b.daemon.process.send_signal(signal.SIGCONT)
             self.assertTrue(select.select(waiting, [], [], 30)[0])
             began = time.monotonic()

@@ -258,7 +258,15 @@ class TicketTest(AccessCase):
             for connection in (self.tcp(), self.daemon.http()):
                 self.assertEqual(json.load(self.get(path, connection, **({"Origin": origin} if origin else {})))["code"], "origin_refused")
         for host, status in (("page.example", 200), ("other.example", 403)):
-            self.assertEqual(self.get(path, self.daemon.http(), **{"Host": host, "Sec-Fetch-Site": "same-origin"}).status, status)
+            self.assertEqual(self.get(path, self.daemon.http(), Host=host, **{"Sec-Fetch-Site": "same-origin"}, **bearer(self.own_token())).status, status)
+
+    def test_a_ticket_on_the_unix_socket_needs_the_token_of_a_proxy(self) -> None:
+        ticket = self.order(origin="http://localhost")[1]["ticket"]
+        for path, headers in (f"/bus?ticket={ticket}", {}), ("/bus", bearer(ticket)):
+            answer = self.get(path, self.daemon.http(), **headers)
+            self.assertEqual(answer.status, 401)
+            self.assertRegex(json.load(answer)["error"], "must add a token.*a ticket")
+        self.assertEqual(self.get(f"/bus?ticket={ticket}", self.daemon.http(), **bearer(self.own_token())).status, 200)
 
     def test_bad_orders_get_no_ticket(self) -> None:
         for status, members in ((403, {"topics": ["c"]}), (403, {"bus": "other"}), (400, {"bus": "*"}), (400, {"topic": ["b"]}), (400, {"topics": "b"}),

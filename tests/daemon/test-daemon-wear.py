@@ -36,10 +36,10 @@ class WearTest(SharesCase):
         ticket = ask(
             connection, "POST", "/tickets", {"bus": bus, "origin": "http://page"}, **bearer(token)
         )[1]["ticket"]
-        connection.request(
-            "GET", f"/bus/{bus}/events?ticket={ticket}", headers={"Origin": "http://page"}
-        )
-        self.assertNotIn("Retry-After", connection.getresponse().headers)
+        headers = {"Origin": "http://page", **bearer(token)}
+        connection.request("GET", f"/bus/{bus}/events?ticket={ticket}", headers=headers)
+        answer = connection.getresponse()
+        self.assertEqual((answer.status, answer.headers["Retry-After"]), (200, None))
         return connection.close
 
     def test_clients_that_come_and_go_leave_nothing_behind(self) -> None:

@@ -118,10 +118,10 @@ class Server:
 
     # -- Requests --------------------------------------------------------------------------------
 
-    def head(self, method, path, headers=(), version="1.1", host=True):
+    def head(self, method, path, headers=(), version="1.1", host=True, unix=False):
         lines = ["%s %s HTTP/%s" % (method, path, version)]
         if host is True:
-            lines.append("Host: 127.0.0.1:%s" % self.port)
+            lines.append("Host: localhost" if unix else "Host: 127.0.0.1:%s" % self.port)
         elif host:
             lines.append("Host: %s" % host)
         lines += ["%s: %s" % pair for pair in headers]
@@ -136,7 +136,7 @@ class Server:
             if type:
                 headers.append(("Content-Type", type))
         with self.connect(unix) as peer:
-            peer.sendall(self.head(method, path, headers, **rest) + (body or b""))
+            peer.sendall(self.head(method, path, headers, unix=unix, **rest) + (body or b""))
             return read_answer(peer, method)
 
     def publish(self, bus, *events, **rest):
@@ -230,7 +230,7 @@ class Stream:
         self.opened = time.monotonic()
         self.pending = []
         path = path or "/%s/%s/events" % (root, bus)
-        self.peer.sendall(server.head(method, path + query, headers, version))
+        self.peer.sendall(server.head(method, path + query, headers, version, unix=unix))
         if read_head_now:
             frame = self.next()
             assert frame.kind == "retry", frame

@@ -32,7 +32,7 @@ def keep_alive_over_tcp_and_unix():
         for unix in (False, True):
             with server.connect(unix) as peer:
                 for i in range(100):
-                    peer.sendall(server.head("GET", "/session/b"))
+                    peer.sendall(server.head("GET", "/session/b", unix=unix))
                     answer = read_answer(peer)
                     assert answer.status == 200 and "connection" not in answer.headers, answer
                 assert server.counts()["connections"] == 1
@@ -57,8 +57,9 @@ def connections_come_and_go_without_a_trace():
         memory = []
         for round in range(4):
             for i in range(500):
-                peer = server.connect(unix=i % 4 == 0)
-                peer.sendall(kinds[i % len(kinds)])
+                unix, data = i % 7 < 2, kinds[i % len(kinds)]
+                peer = server.connect(unix)
+                peer.sendall(data.replace(f"127.0.0.1:{server.port}".encode(), b"localhost") if unix else data)
                 if i % 3 == 0 and kinds[i % len(kinds)].endswith(b"\r\n\r\n"):
                     peer.recv(10)
                 if i % 5 == 0:

@@ -164,8 +164,32 @@ def hosts():
         assert answer.status == 403, answer
         assert server.request("GET", "http://localhost:%d/capabilities" % server.port).status == 200
         # None of that on the Unix socket.
-        assert server.request("GET", "/capabilities", host="evil.example", unix=True).status == 200
+        assert server.request("GET", "/capabilities", host="evil", unix=True).status == 200
         assert server.request("GET", "/health", headers=[("Origin", "null")], unix=True).status == 200
+
+
+@test
+def a_proxy_on_the_unix_socket_must_add_a_token():
+    fields = {"Origin": "http://localhost", "Referer": "http://localhost/", "Sec-Fetch-Site": "none", "Via": "1.1 proxy",
+              "Forwarded": "for=192.0.2.1", "X-Forwarded-For": "192.0.2.1", "x-forwarded-for": ""}
+    signs = [*(({"headers": [field]}, field[0]) for field in fields.items()), ({"version": "1.0"}, "HTTP/1.0"),
+             ({"version": "1.0", "host": False}, "HTTP/1.0"),
+             *(({"host": host}, "Host") for host in ("example.org", "localhost:8080", "127.0.0.1", "[::1]:80", "localhost."))]
+    with Server("--auth", TOKEN) as server:
+        for number, (sign, name) in enumerate(signs, 1):
+            with_token = {**sign, "headers": [*sign.get("headers", []), ("Authorization", "Bearer " + TOKEN)]}
+            for request in ("POST", "/bus/b/events", {"topic": "t", "data": 1}), ("GET", "/bus/b/log"):
+                answer = server.request(*request, unix=True, **sign)
+                assert answer.status == 401 and name.lower() in answer.json["error"].lower(), (sign, answer)
+                assert server.request(*request, unix=True, **with_token).status == 200, sign
+            assert server.request("GET", "/bus/b", unix=True).json["lastEventId"] == number
+            assert server.request("GET", "/health", unix=True, **sign).status == 200, sign
+        for host in ("localhost", "unix", "localhost:None", "localhost:", "[::1]", "/run/headway/http.sock", "run/http.sock:80",
+                     "%2Frun%2Fheadway%2Fhttp.sock", "%2frun%2fhttp.sock:80"):
+            assert server.request("GET", "/bus/b/log", host=host, unix=True).status == 200, host
+        # The fetch() of Node.js sends the first of these.
+        others = [("Sec-Fetch-Mode", "cors"), ("X-Via", "a"), ("Viable", "1")]
+        assert server.request("GET", "/bus/b/log", headers=others, unix=True).status == 200
 
 
 @test

@@ -201,7 +201,13 @@ def a_form_of_another_site_is_refused_on_every_socket():
                 (own, 200),
             ):
                 answer = server.request(
-                    "POST", "/bus/b/topics/t", b"a=1", FORM, [BEARER, ("Origin", origin)], unix=unix
+                    "POST",
+                    "/bus/b/topics/t",
+                    b"a=1",
+                    FORM,
+                    [BEARER, ("Origin", origin)],
+                    unix=unix,
+                    host=f"127.0.0.1:{server.port}",
                 )
                 assert answer.status == status, (unix, origin, answer)
 

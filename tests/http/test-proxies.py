@@ -1,16 +1,22 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The proxies of the manual pass the streams of pages to headwayd, and nothing else."""
+"""The proxies of the manual pass the streams of pages to headwayd, and nothing else.
 
+A proxy that adds no token gets nothing on the Unix socket, and works with a TCP address.
+"""
+
+import base64
 import contextlib
 import http.client
 import itertools
 import json
+import re
 import socket
 import string
 
 import harness
 from daemon_case import DOCS, DaemonCase, example, main, wait_for
 from support import long, needs
+from support.headwayd import UnixConnection
 from support.requirements import find_program
 
 ORIGIN = "http://localhost"
@@ -46,7 +52,16 @@ STREAMS = [
 REPLAYS = ["follow=0", "until=0s", "before=1000"]
 
 
-class PublicSite:
+def nginx_site():
+    server = example("proxies.md", "server_name").replace("443 ssl http2", "127.0.0.1:8080")
+    return server.replace("ssl_", "# ").replace("/var/log/nginx/error.log", "stderr")
+
+
+def caddy_site():
+    return example("proxies.md", "handle_errors").partition("\n")[2]
+
+
+class Site:
     """A subclass starts its proxy in start_proxy(), on the Unix socket `address`."""
 
     settings = "http-host-names=localhost\n"
@@ -83,6 +98,11 @@ class PublicSite:
         (self.folder / "conf").write_text(self.adapted(text))
         self.start(f"exec {find_program('nginx')} -p . -c conf -e stderr")
 
+    def start_caddy(self, site):
+        start = f"{{\nadmin off\nauto_https off\n}}\nhttp:// {{\nbind unix/{self.address}\n"
+        (self.folder / "Caddyfile").write_text(self.adapted(start + site))
+        self.start("HOME=$PWD exec caddy run")
+
     def send(self, method, target, *headers):
         """Returns the answer, whose body is unread. No library tidies up the target."""
         lines = [f"{method} {target} HTTP/1.1", "Host: localhost", f"Origin: {ORIGIN}", *headers]
@@ -102,6 +122,8 @@ class PublicSite:
         ticket = self.ask("POST", "/tickets", {"bus": bus, "origin": ORIGIN})["ticket"]
         return f"/bus/{bus}/events?ticket={ticket}"
 
+
+class PublicSite(Site):
     def test_a_page_reads_a_bus_of_any_name(self):
         characters = string.ascii_letters + string.digits + "._~-"
         for bus in "b", "events", "log", "bus", "...", ".a", "~", "-", characters, "n" * 255:
@@ -172,21 +194,89 @@ class ApplicationTest(PublicSite, DaemonCase):
 @needs("nginx")
 class NginxTest(PublicSite, DaemonCase):
     def start_proxy(self):
-        server = example("proxies.md", "server_name").replace("443 ssl http2", "127.0.0.1:8080")
-        server = server.replace("ssl_", "# ").replace("/var/log/nginx/error.log", "stderr")
         start = "location / {\n"
-        self.start_nginx(server.replace(start, start + example("proxies.md", "$request_uri")))
+        self.start_nginx(nginx_site().replace(start, start + example("proxies.md", "$request_uri")))
 
 
 @long
 @needs("caddy")
 class CaddyTest(PublicSite, DaemonCase):
     def start_proxy(self):
-        site = example("proxies.md", "handle_errors").partition("\n")[2]
-        start = f"{{\nadmin off\nauto_https off\n}}\nhttp:// {{\nbind unix/{self.address}\n"
-        text = start + example("proxies.md", "@other") + site
-        (self.folder / "Caddyfile").write_text(self.adapted(text))
-        self.start("HOME=$PWD exec caddy run")
+        self.start_caddy(example("proxies.md", "@other") + caddy_site())
+
+
+class WithoutToken(Site):
+    """A subclass returns a configuration of the manual from site(), and runs it in launch()."""
+
+    def start_proxy(self):
+        self.publish("secret")
+        self.launch(self.change(re.sub(".*Bearer TOKEN.*", "", self.site())))
+
+    def visit(self, path, host="localhost", **headers):
+        """Unlike a browser, this visitor sends nothing that would reveal the proxy."""
+        with contextlib.closing(UnixConnection(self.address)) as connection:
+            connection.request("GET", path, headers={"Host": host, **headers})
+            answer = connection.getresponse()
+            return answer.status, answer.read().decode()
+
+
+class OnTheSocket(WithoutToken):
+    def change(self, site):
+        return site
+
+    def test_neither_a_visitor_nor_a_page_is_served(self):
+        for status, text in (
+            self.visit("/bus/b/log", "events.example.org"),
+            self.visit("/bus/b/log", Referer=ORIGIN),
+            self.visit(self.stream_of("b") + "&follow=0"),
+        ):
+            self.assertEqual(status, 401)
+            self.assertIn("a proxy must add a token", text)
+
+
+class OnTcp(WithoutToken):
+    def change(self, site):
+        return re.sub("unix[:/]/run/headway/http.sock", "127.0.0.1:8787", site)
+
+    def test_each_caller_needs_its_own_credentials(self):
+        self.assertEqual(self.visit("/bus/b/log")[0], 401)
+        self.assertIn("secret", self.visit(self.stream_of("b") + "&follow=0")[1])
+        password = base64.b64encode(f"github:{self.token}".encode()).decode()
+        with contextlib.closing(UnixConnection(self.address)) as connection:
+            connection.request(
+                "POST", "/bus/b/topics/t", "1", {"Authorization": f"Basic {password}"}
+            )
+            self.assertEqual(connection.getresponse().status, 200)
+
+
+@needs("nginx")
+class NginxOnTheSocketTest(OnTheSocket, DaemonCase):
+    site, launch = staticmethod(nginx_site), Site.start_nginx
+
+
+@needs("nginx")
+class BareNginxTest(OnTheSocket, DaemonCase):
+    launch = Site.start_nginx
+
+    def site(self):
+        return re.sub("proxy_set_header.*", "", nginx_site()).replace("version 1.1", "version 1.0")
+
+
+@needs("nginx")
+class NginxOnTcpTest(OnTcp, DaemonCase):
+    site, launch = staticmethod(nginx_site), Site.start_nginx
+
+
+@long
+@needs("caddy")
+class CaddyOnTheSocketTest(OnTheSocket, DaemonCase):
+    site, launch = staticmethod(caddy_site), Site.start_caddy
+
+
+@long
+@needs("caddy")
+class CaddyOnTcpTest(OnTcp, DaemonCase):
+    site, launch = staticmethod(caddy_site), Site.start_caddy
 
 
 if __name__ == "__main__":

@@ -405,7 +405,7 @@ def ndjson_many_lines_keep_their_order():
         blocks = [lines(*[event(i) for i in range(at, at + 1000)]) for at in range(0, 20000, 1000)]
         length = sum(len(block) for block in blocks)
         with server.stream("b", "?maxQueued=2048", unix=True) as stream, server.connect(unix=True) as peer:
-            peer.sendall(server.head("POST", "/session/b/events", [("Content-Length", length), ("Content-Type", NDJSON)]))
+            peer.sendall(server.head("POST", "/session/b/events", [("Content-Length", length), ("Content-Type", NDJSON)], unix=True))
             for number, block in enumerate(blocks):
                 peer.sendall(block)
                 frames = [f for f in stream.take(1000)]

@@ -221,10 +221,9 @@ def soup_server_gives_a_stream_to_every_unusual_subscriber():
                     " localhost:None",
                     " %2Frun%2Fhttp.sock",
                     " a?b",
-                    " [::1",
+                    " [::a",
                     " a b",
-                    " :80",
-                    " localhost:99999",
+                    " :",
                 )
             ]
             for data in *stream_requests(path), *hosts:

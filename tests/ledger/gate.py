@@ -10,6 +10,8 @@ import re
 import socket
 import struct
 
+from support.headwayd import HostRewriter
+
 CHUNK_BYTES = 1 << 16
 EVENT = re.compile(rb'"type":"n\d+"')
 REFUSAL = b"HTTP/1.1 %d Down\r\nConnection: close\r\nContent-Length: 6\r\n\r\n<html>"
@@ -102,12 +104,17 @@ class HttpLink(Stream):
     separator = b"\n\n"
     is_stream = False
 
+    def __init__(self, *arguments):
+        super().__init__(*arguments)
+        self.hosts = HostRewriter()
+
     def request(self, data):
         """Without chunks, a stream can end after any of its frames."""
         if self.gate.statuses:
             send(self.client, REFUSAL % self.gate.statuses.pop())
             self.close()
             return
+        data = self.hosts.rewrite(data)
         super().request(data.replace(b" HTTP/1.1\r\n", b" HTTP/1.1\r\nPrefer: unchunked\r\n", 1))
 
     def resume(self):

@@ -17,6 +17,7 @@ TESTS = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 sys.path.insert(1, os.path.join(TESTS, "cli"))
 import cli_case  # noqa: E402
 from cli_case import HEADWAYD, PATIENCE, Program, main  # noqa: E402, F401
+from support.headwayd import HostRewriter  # noqa: E402
 
 PYTHON = "import gi\ngi.require_version('Headway', '1')\nfrom gi.repository import Gio, GLib, Headway\n"
 
@@ -134,6 +135,7 @@ class Line:
                     threading.Thread(target=self.carry, args=pair, daemon=True).start()
 
     def carry(self, source, target):
+        hosts = HostRewriter()
         with contextlib.suppress(OSError):
             if self.connect_delay and source.family != socket.AF_UNIX:
                 hangup = select.poll()
@@ -149,6 +151,8 @@ class Line:
                 self.pauses += data.count(b"Retry-After: ")
                 self.takes += data.count(b"/take ")
                 self.extensions += data.count(b"Heartbeat") + data.count(b"/extend")
+                if source.family != socket.AF_UNIX:
+                    data = hosts.rewrite(data)
                 if target not in self.silent:
                     target.sendall(data.replace(b"NEGOTIATE_UNIX_FD", b"UNKNOWN"))
                     self.heartbeats[target] += data.count(b": heartbeat")

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 // What the files of Node.js cases share.
 import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import http from 'node:http';
+import { dirname } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 
@@ -28,14 +30,21 @@ export function answer(status, body = '', headers = {}) {
  */
 export async function startProxy(clientOptions = {}) {
   const socketPath = client.address.replace('http+unix:', '');
+  const readToken = () => readFileSync(`${dirname(socketPath)}/token`, 'utf8').trim();
   const [requests, faults] = [[], []];
   const server = http.createServer(async (request, response) => {
     const { method, url: path, headers } = request;
     const body = await text(request);
-    if (path.includes('ticket=')) headers.origin = ORIGIN;
+    // headwayd accepts a ticket on its Unix socket only from a proxy that adds a token.
+    const added = path.includes('ticket=')
+      ? { origin: ORIGIN, authorization: `Bearer ${readToken()}` }
+      : { host: 'localhost' };
     const relay = (reply) => reply.pipe(response.writeHead(reply.statusCode, reply.headers));
     const pass = (onReply = relay) => {
-      const onward = http.request({ socketPath, method, path, headers }, onReply);
+      const onward = http.request(
+        { socketPath, method, path, headers: { ...headers, ...added } },
+        onReply,
+      );
       onward.on('error', () => response.destroy()).end(body);
       response.on('close', () => onward.destroy());
     };

@@ -278,7 +278,7 @@ export async function aReturnToAClosingBusIsALoss(bus) {
   const url = `${(await startProxy()).address}/bus/${bus}/events`;
   // The bus is closing until this subscriber has read its events, or for 5 s.
   const slow = connect(client.address.replace('http+unix:', ''));
-  slow.write(`GET /bus/${bus}/events?after=0 HTTP/1.0\r\n\r\n`);
+  slow.write(`GET /bus/${bus}/events?after=0 HTTP/1.1\r\nHost: localhost\r\n\r\n`);
   await once(slow, 'readable');
   await client.request('DELETE', `/bus/${bus}`);
   const refusal = await (await fetch(url)).text();

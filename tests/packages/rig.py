@@ -14,6 +14,7 @@ import tempfile
 import threading
 import unittest
 
+from support.headwayd import HostRewriter, read_text
 from support.headwayd import PATIENCE, Headwayd, wait_until as wait_for  # noqa: F401
 from program import Program
 from unittest_tap import main  # noqa: F401
@@ -124,7 +125,8 @@ class Seen:
 class Proxy:
     """Passes loopback TCP on to the socket of a daemon.
 
-    While that is away, it closes each connection without an answer.
+    It adds a token to the requests of pages, and passes on those of programs as its own. While the
+    daemon is away, it closes each connection without an answer.
     """
 
     def __init__(self, daemon):
@@ -199,6 +201,11 @@ class Proxy:
             )
             if rule is not None:
                 self.faults.remove(rule)
+        if "ticket=" in first:
+            token = read_text(self.daemon.ready["tokenFile"]).strip()
+            head = head[:-2] + f"Authorization: Bearer {token}\r\n\r\n".encode()
+        elif "origin" not in headers:
+            head = HostRewriter().rewrite(head)
         # As a forward proxy, it gets whole URLs.
         return request, re.sub(rb"^(\w+) http://[^/]*", rb"\1 ", head), body, rule and rule[1]
 
@@ -296,8 +303,11 @@ class Relay:
                     ).start()
 
     def carry(self, source, target, is_answer):
+        hosts = HostRewriter()
         with contextlib.suppress(OSError):
             while data := source.recv(65536):
+                if target.family == socket.AF_UNIX:
+                    data = hosts.rewrite(data)
                 if is_answer and self.hold_above is not None and len(data) > self.hold_above:
                     self.is_holding.set()
                     self.may_go_on.wait()

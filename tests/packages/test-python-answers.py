@@ -175,6 +175,8 @@ class Blocking(rig.Case):
     def check_behind(self, configuration, *command):
         self.start_daemon()
         front = f"{self.folder}/front"
+        token = self.daemon.token("proxy", "publish,subscribe b")
+        configuration = configuration.replace("TOKEN", token)
         with open(f"{self.folder}/conf", "w") as file:
             file.write(configuration.replace("FRONT", front).replace("BACK", self.daemon.socket))
         self.launch(command)
@@ -197,7 +199,7 @@ class Blocking(rig.Case):
             "daemon off; master_process off; pid pid; events {} http { access_log off;"
             + "".join(f"{name}_temp_path {name};" for name in paths)
             + """server { listen unix:FRONT; location / {
-                proxy_pass http://unix:BACK:; proxy_set_header Host localhost;
+                proxy_pass http://unix:BACK:; proxy_set_header Authorization "Bearer TOKEN";
                 sub_filter absent absent; sub_filter_types *; }}}""",
             *(find_program("nginx"), "-p", self.folder, "-c", "conf", "-e", "stderr"),
         )
@@ -206,7 +208,8 @@ class Blocking(rig.Case):
     @needs("caddy")
     def test_behind_caddy(self):
         self.check_behind(
-            "{\nadmin off\nauto_https off\n}\nhttp:// {\nbind unix/FRONT\nreverse_proxy unix/BACK\n}",
+            "{\nadmin off\nauto_https off\n}\nhttp:// {\nbind unix/FRONT\n"
+            'reverse_proxy unix/BACK {\nheader_up Authorization "Bearer TOKEN"\n}\n}',
             *("caddy", "run", "--adapter", "caddyfile", "--config", "conf"),
         )
 

@@ -7,6 +7,7 @@ import contextlib
 import http.client
 import json
 import os
+import re
 import selectors
 import signal
 import socket
@@ -161,6 +162,26 @@ def start_headwayd(
     except BaseException:
         daemon.close()
         raise
+
+
+class HostRewriter:
+    """Makes the requests of one TCP connection look local, for a relay to the Unix socket.
+
+    headwayd takes a Host with a dot or a port for a sign of a proxy. The new Host has the same
+    length, so a request may arrive in any pieces.
+    """
+
+    def __init__(self) -> None:
+        self.tail = b""
+
+    def rewrite(self, data: bytes) -> bytes:
+        text = re.sub(
+            rb"\n[Hh]ost: [\w.:-]+",
+            lambda host: host[0][:7] + re.sub(rb"[.:]", b"-", host[0][7:]),
+            self.tail + data,
+        )
+        start, self.tail = len(self.tail), text[-256:]
+        return text[start:]
 
 
 class UnixConnection(http.client.HTTPConnection):
