@@ -9,8 +9,8 @@ G_BEGIN_DECLS
 /* The link lives as long as @client. */
 HwLink *hw_link_of (HeadwayClient *client);
 HwLanes *hw_lanes_of (HeadwayClient *client);
-/* Gives an object that was made without its properties `client` and `bus` a client of the session
- * bus, and a name that headwayd refuses. */
+/* Gives an object that was made without its properties `client` and `bus` a default client,
+ * and a name that headwayd refuses. */
 void hw_client_fill_in (HeadwayClient **client, char **bus);
 
 /* Returns: (transfer full) (nullable): the result of hw_lanes_run_async(). */

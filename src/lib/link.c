@@ -3,6 +3,7 @@
 
 #include "lib/link.h"
 
+#include "base/address.h"
 #include "base/reconnect.h"
 #include "base/text.h"
 #include "lib/activation.h"
@@ -11,6 +12,7 @@
 #include "lib/process.h"
 
 #include <glib/gi18n-lib.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #define BOM "\xef\xbb\xbf"
@@ -22,6 +24,22 @@ hw_link_init (HwLink *self)
   self->closed = g_cancellable_new ();
   self->advice = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, NULL);
   self->generation = hw_process_get_generation ();
+}
+
+/* The token is meant for that address, so it must not go to one that the application has chosen. */
+void
+hw_link_read_environment (HwLink *self)
+{
+  const char *address = secure_getenv ("HEADWAY_ADDRESS");
+
+  if (self->uri != NULL || self->connection != NULL || address == NULL || *address == '\0')
+    return;
+  self->is_from_environment = TRUE;
+  self->uri = hw_address_dup_http_uri (address);
+  if (self->uri == NULL)
+    self->uri = g_strdup (address);
+  if (self->token == NULL && self->token_file == NULL)
+    self->token = g_strdup (secure_getenv ("HEADWAY_TOKEN"));
 }
 
 gboolean
@@ -141,6 +159,8 @@ explain_failure (HwLink *self, const GError *failure, GError **error)
   else
     g_set_error (error, HEADWAY_ERROR, HEADWAY_ERROR_FAILED,
                  _ ("cannot connect to the message bus: %s"), failure->message);
+  if (self->is_from_environment)
+    g_prefix_error (error, "HEADWAY_ADDRESS=%s: ", self->uri);
 }
 
 /* Returns: (nullable): NULL unless the link reconnects. */
@@ -201,6 +221,8 @@ hw_link_connect (HwLink *self, GCancellable *cancellable, GError **error)
       hw_failure_refuse (error, HEADWAY_ERROR_NOT_SUPPORTED,
                          _ (
                            "this operation requires D-Bus, but the client is connected over HTTP"));
+      if (self->is_from_environment)
+        g_prefix_error (error, "HEADWAY_ADDRESS=%s: ", self->uri);
       return NULL;
     }
   if (!hw_process_check_dbus (error))

@@ -17,8 +17,9 @@ typedef struct
   char *token_file; /* owned, nullable */
   char *ca_file;    /* owned, nullable */
   guint retry_ms;
-  GCancellable *closed; /* owned: cancelled when the client closes */
-  int was_reached;      /* atomic: headwayd has answered an HTTP request */
+  GCancellable *closed;         /* owned: cancelled when the client closes */
+  int was_reached;              /* atomic: headwayd has answered an HTTP request */
+  gboolean is_from_environment; /* `uri` is that of HEADWAY_ADDRESS */
 
   GMutex lock;                 /* guards the members below */
   char *token;                 /* owned, nullable */
@@ -32,6 +33,8 @@ typedef struct
 } HwLink;
 
 void hw_link_init (HwLink *self);
+/* Takes HEADWAY_ADDRESS and HEADWAY_TOKEN, unless the application has chosen a headwayd. */
+void hw_link_read_environment (HwLink *self);
 /* Idempotent. */
 void hw_link_close (HwLink *self);
 void hw_link_clear (HwLink *self);

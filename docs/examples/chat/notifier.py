@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """notifier.py BUS: shows a notification for each open request of an agent; see docs/agents.md."""
 import contextlib
-import os
 import signal
 import sys
 
@@ -66,8 +65,7 @@ def update(_: Headway.Subscription, event: Headway.Event) -> None:
 
 if len(sys.argv) != 2:
     sys.exit(__doc__)
-address, token = os.getenv("HEADWAY_ADDRESS") or None, os.getenv("HEADWAY_TOKEN") or None
-client = Headway.Client(uri=address, token=token)
+client = Headway.Client()
 requests = Headway.Subscription(
     client=client, bus=sys.argv[1], patterns=["permission.*"], values=True
 )
