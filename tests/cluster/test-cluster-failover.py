@@ -165,7 +165,7 @@ class AwayTest(LostAnswerCase):
         a.environment |= {"GI_TYPELIB_PATH": library, "LD_LIBRARY_PATH": library}
         self.addCleanup(self.servers.second.signal_all, signal.SIGCONT)
         for number, uri in enumerate((None, f"http+unix:{a.daemon.socket}"), 1):
-            program = f"from gi.repository import Headway; Headway.Client(uri={uri!r}).publish('jobs', 't', '1', None)"
+            program = f"from gi.repository import Headway; Headway.Client(uri={uri!r}, retry_ms=5000).publish('jobs', 't', '1', None)"
             with self.subTest(uri), ThreadPoolExecutor() as pool:
                 self.servers.second.signal_all(signal.SIGSTOP)
                 output = pool.submit(a.shell, f'{sys.executable} -W ignore -c "{program}"', 1)

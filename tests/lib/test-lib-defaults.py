@@ -35,7 +35,7 @@ class Environment(Case):
             "    print(client.token, str(client.uri)[:4], client.retry_ms)",
         )
         expected = ["secret http", "own http", "None http", "None sess", "None None"]
-        self.assertEqual(self.output(program), [f"{line} 5000" for line in expected])
+        self.assertEqual(self.output(program), [f"{line} 30000" for line in expected])
 
     def test_errors_name_the_variable(self):
         program = self.python(

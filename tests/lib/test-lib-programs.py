@@ -905,7 +905,7 @@ class Patience(Case):
         self.assertGreater(times[3] - times[0], 0.9)
 
     def test_a_publish_fails_at_once_if_the_wait_would_pass_its_deadline(self):
-        for status, seconds, code in (429, 3600, "rate-limited"), (503, 20, "unavailable"):
+        for status, seconds, code in (429, 3600, "rate-limited"), (503, 60, "unavailable"):
             client, times = self.serve(status, lambda: [f"Retry-After: {seconds}"], "busy")
             program = self.python(
                 f"try: {client}.publish('b', 't', 1)",
