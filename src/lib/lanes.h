@@ -45,6 +45,8 @@ void hw_lanes_run_async (HwLanes *self,
 /* Returns: (transfer full): the result in @task. The failure of a publish is logged if this
  * function is never called for it, unless the application has cancelled the publish. */
 GVariant *hw_lanes_finish (GTask *task, GError **error);
+/* Waits for the asynchronous publishes, as an HwSenderFunc does. */
+void hw_lanes_flush (HwLanes *self, gint64 start_us, gint64 patience_us);
 /* Takes idle lanes out of the application's contexts, and frees them once the link is closed. */
 void hw_lanes_tidy (HwLanes *self);
 /* Precondition: the link is closed, and no call is left. */

@@ -281,6 +281,46 @@ hw_link_dup_token (HwLink *self, GError **error)
 }
 
 void
+hw_link_add_sender (HwLink *self, HwSender *sender, gpointer object, HwSenderFunc flush)
+{
+  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->lock);
+
+  g_weak_ref_init (&sender->object, object);
+  sender->flush = flush;
+  self->senders = g_slist_prepend (self->senders, sender);
+}
+
+void
+hw_link_remove_sender (HwLink *self, HwSender *sender)
+{
+  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->lock);
+
+  self->senders = g_slist_remove (self->senders, sender);
+  g_weak_ref_clear (&sender->object);
+}
+
+void
+hw_link_flush_senders (HwLink *self, gint64 start_us, gint64 patience_us)
+{
+  g_autoptr (GPtrArray) objects = g_ptr_array_new_with_free_func (g_object_unref);
+  g_autoptr (GPtrArray) senders = g_ptr_array_new ();
+
+  g_mutex_lock (&self->lock);
+  for (GSList *at = self->senders; at != NULL; at = at->next)
+    {
+      gpointer object = g_weak_ref_get (&((HwSender *) at->data)->object);
+
+      if (object == NULL)
+        continue;
+      g_ptr_array_add (objects, object);
+      g_ptr_array_add (senders, at->data);
+    }
+  g_mutex_unlock (&self->lock);
+  for (guint i = 0; i < senders->len; i++)
+    ((HwSender *) senders->pdata[i])->flush (objects->pdata[i], start_us, patience_us);
+}
+
+void
 hw_link_close (HwLink *self)
 {
   g_autoptr (GMainContext) context = NULL;

@@ -29,8 +29,19 @@ typedef struct
   GDBusConnection *connection; /* owned, nullable */
   GMainContext *context;       /* owned: gets the signal `closed`; NULL for a given connection */
   int generation;              /* of the process that made the link or its connection */
+  GSList *senders;             /* HwSender (borrowed) */
   gboolean was_used;           /* the connection has been handed out */
 } HwLink;
+
+/* Gives up after @patience_us without an answer, at first counted from @start_us. */
+typedef void (*HwSenderFunc) (gpointer object, gint64 start_us, gint64 patience_us);
+
+/* An object whose pending output the client's close() waits for. It is a part of that object. */
+typedef struct
+{
+  GWeakRef object;
+  HwSenderFunc flush;
+} HwSender;
 
 void hw_link_init (HwLink *self);
 /* Takes HEADWAY_ADDRESS and HEADWAY_TOKEN, unless the application has chosen a headwayd. */
@@ -38,6 +49,10 @@ void hw_link_read_environment (HwLink *self);
 /* Idempotent. */
 void hw_link_close (HwLink *self);
 void hw_link_clear (HwLink *self);
+
+void hw_link_add_sender (HwLink *self, HwSender *sender, gpointer object, HwSenderFunc flush);
+void hw_link_remove_sender (HwLink *self, HwSender *sender);
+void hw_link_flush_senders (HwLink *self, gint64 start_us, gint64 patience_us);
 
 gboolean hw_link_is_http (HwLink *self);
 /* Fails with HEADWAY_ERROR_CLOSED once the client is closed. */

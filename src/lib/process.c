@@ -8,6 +8,7 @@
 #include <glib/gi18n-lib.h>
 #include <pthread.h>
 #include <signal.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 static int generation;
@@ -84,6 +85,12 @@ hw_process_claim_thread_pool (GError **error)
 }
 
 /* --- Threads and random numbers ------------------------------------------------------------- */
+
+gboolean
+hw_process_is_main_thread (void)
+{
+  return syscall (SYS_gettid) == getpid ();
+}
 
 GThread *
 hw_process_start_thread (const char *name, GThreadFunc func, gpointer data)

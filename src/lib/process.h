@@ -23,6 +23,7 @@ gboolean hw_process_check_dbus (GError **error);
  * pool. */
 gboolean hw_process_claim_thread_pool (GError **error);
 
+gboolean hw_process_is_main_thread (void);
 /* Starts a thread that leaves all signals to the threads of the application. */
 GThread *hw_process_start_thread (const char *name, GThreadFunc func, gpointer data);
 

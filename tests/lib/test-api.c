@@ -330,12 +330,22 @@ test_publish_outlives_a_crash (Fixture *f, gconstpointer uri)
   g_assert_cmpuint (headway_client_publish_finish (f->client, result, NULL), ==, 1);
 }
 
+/* The close of this client waits only a second for a stopped headwayd. */
+static void
+use_impatient_client (Fixture *f, gconstpointer uri)
+{
+  g_object_unref (f->client);
+  f->client = g_object_new (HEADWAY_TYPE_CLIENT, "uri", uri, "retry-ms", 1000, NULL);
+}
+
 static void
 test_close_ends_all_that_waits (Fixture *f, gconstpointer uri)
 {
   g_autoptr (GAsyncResult) result = NULL;
-  HeadwaySubscription *subscription = start (f, NEW (f, SUBSCRIPTION, "position", NULL));
+  HeadwaySubscription *subscription;
 
+  use_impatient_client (f, uri);
+  subscription = start (f, NEW (f, SUBSCRIPTION, "position", NULL));
   WAIT_UNTIL (headway_subscription_get_state (subscription) == HEADWAY_STATE_LIVE);
   signal_headwayd (SIGSTOP);
   headway_client_publish_async (f->client, f->bus, "t", "1", NULL, keep_result, &result);
@@ -587,10 +597,14 @@ test_flush_fails_only_for_its_own_events (Fixture *f, gconstpointer uri)
 static void
 test_close_leaves_sent_events_in_doubt (Fixture *f, gconstpointer uri)
 {
-  g_autoptr (HeadwayPublisher) publisher = send_three (f, FALSE, "t", "2");
+  g_autoptr (HeadwayPublisher) publisher = NULL;
 
+  use_impatient_client (f, uri);
+  publisher = send_three (f, FALSE, "t", "2");
+  signal_headwayd (SIGSTOP);
   headway_publisher_send (publisher, "t", "4", NULL, NULL);
   headway_client_close (f->client);
+  signal_headwayd (SIGCONT);
   headway_publisher_flush (publisher, NULL, &f->error);
   assert_failed (f, IN_DOUBT);
 }
@@ -625,8 +639,8 @@ test_publisher_holds_its_caller_at_8192_events (Fixture *f, gconstpointer uri)
   headway_publisher_send (publisher, "t", "1", cancellable, &f->error);
   g_assert_error (f->error, G_IO_ERROR, G_IO_ERROR_CANCELLED);
   g_thread_join (thread);
-  signal_headwayd (SIGCONT);
   headway_client_close (f->client);
+  signal_headwayd (SIGCONT);
   g_test_expect_message ("Headway", G_LOG_LEVEL_WARNING, "* not confirmed: the client is closed*");
   g_clear_object (&publisher);
   g_test_assert_expected_messages ();

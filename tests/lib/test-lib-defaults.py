@@ -4,11 +4,55 @@
 is pending before it closes, and takes its address from the environment.
 """
 
+import signal
 import sys
 import urllib.parse
 
 sys.dont_write_bytecode = True
 from lib_case import Case, main  # noqa: E402
+
+
+class Closing(Case):
+    def test_close_sends_events_and_outcomes(self):
+        program = self.script(
+            """
+            client.create_bus('q', GLib.Variant('a{sv}', {'storage': GLib.Variant('s', 'durable')}))
+            client.publish('q', 't', 1)
+            worker = Headway.Worker(client=client, bus='q', group='g')
+            job = worker.next()
+            publisher = Headway.Publisher(client=client, bus='sent')
+            for n in range(1000): publisher.send('t', n)
+            for n in range(10): client.publish_async('async', 't', n)
+            job.ack()
+            client.close()
+            print([job['state'] for job in Headway.Client(uri=client.uri).list_jobs('q', {'ids': [1]}).unpack()])
+            os._exit(0)"""
+        )
+        self.assertEqual(self.output(program, advice="drop"), ["['done']"])
+        self.assertEqual((self.last_id("sent"), self.last_id("async")), (1000, 10))
+
+    def test_close_gives_up_without_headwayd_and_the_calls_fail(self):
+        program = self.script(
+            """
+            client.publish('b', 't', 1), print('ready'), input()
+            client, results = Headway.Client(uri=client.uri, retry_ms=1), []
+            client.publish_async('b', 't', 2, None, lambda _, result: results.append(result))
+            client.close()
+            while not results: GLib.MainContext.default().iteration(True)
+            try: client.publish_finish(results[0])
+            except GLib.Error as error: print(error.code == Headway.Error.CLOSED)"""
+        )
+        program.wait_lines(1)
+        self.daemon.process.send_signal(signal.SIGSTOP)
+        try:
+            self.proceed(program)
+            self.assertEqual(self.output(program), ["ready", "True"])
+        finally:
+            self.daemon.process.send_signal(signal.SIGCONT)
+
+
+class ClosingOverHttp(Closing):
+    http = True
 
 
 class Environment(Case):

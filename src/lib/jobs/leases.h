@@ -84,6 +84,10 @@ gint64 hw_leases_get_deadline (HwLeases *self, gint64 start_us);
 /* Stops taking jobs for good, and flushes. Jobs that the application holds keep
  * their leases and can still be settled. */
 void hw_leases_close (HwLeases *self);
+/* Waits for the confirmation of the outcomes before the client closes, and reports nothing. It does
+ * not wait if a flush is under way or has given up, because the program then closes the client in
+ * order to stop waiting. */
+void hw_leases_send_outcomes (HwLeases *self, gint64 deadline_us);
 void hw_leases_drop_listener (HwLeases *self);
 
 G_END_DECLS
