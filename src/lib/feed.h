@@ -78,6 +78,17 @@ HwFeed *hw_dbus_feed_new (HwPump *pump,
                           gboolean may_start);
 HwFeed *hw_http_feed_new (HwPump *pump, const HwFeedOptions *options, const HwReadCursor *cursor);
 
+static inline HwFeed *
+hw_feed_new (HwPump *pump,
+             const HwFeedOptions *options,
+             const HwReadCursor *cursor,
+             gboolean may_start)
+{
+  if (hw_link_is_http (hw_pump_get_link (pump)))
+    return hw_http_feed_new (pump, options, cursor);
+  return hw_dbus_feed_new (pump, options, cursor, may_start);
+}
+
 /* @error: (transfer full) (nullable). The first end counts. */
 static inline void
 hw_feed_end (HwFeed *self, GError *error)

@@ -139,7 +139,7 @@ push (HwOutlet *outlet)
   const char *lines = hw_line_window_get_unsent (outlet->window, &length);
   guint n = 0;
 
-  if (self->call != NULL || self->retry.timer != NULL)
+  if (self->call != NULL || self->retry.timer != NULL || outlet->hold != NULL)
     return FALSE;
   if (length == 0)
     return TRUE;

@@ -5,6 +5,17 @@
 
 G_BEGIN_DECLS
 
+/* The subscriptions of one client that have no position yet. Private to placement.c. */
+typedef struct
+{
+  int n_pending; /* atomic: the length of both lists */
+  GQueue open;   /* HwPlacement (borrowed) */
+  GQueue queued; /* HwPlacement (owned), by deadline */
+  guint n_lookups;
+  guint n_threads; /* includes those that are cleaning up after their lookup */
+  int generation;
+} HwPlacements;
+
 /**
  * HwLink:
  *
@@ -20,6 +31,7 @@ typedef struct
   GCancellable *closed;         /* owned: cancelled when the client closes */
   int was_reached;              /* atomic: headwayd has answered an HTTP request */
   gboolean is_from_environment; /* `uri` is that of HEADWAY_ADDRESS */
+  HwPlacements placements;
 
   GMutex lock;                 /* guards the members below */
   char *token;                 /* owned, nullable */

@@ -27,6 +27,7 @@ struct _HwOutlet
   gpointer publisher;
   gboolean stop_on_error;
   gboolean has_scheduled;
+  GSource *hold;     /* owned by the publisher, nullable: no line leaves while this is set */
   guint64 doubt_end; /* lines below this number were sent before a break, and may be published */
 
   /* The line @number has left the window, with @id (0 if it is scheduled) or with @error. */

@@ -10,6 +10,145 @@ import urllib.parse
 
 sys.dont_write_bytecode = True
 from lib_case import Case, main  # noqa: E402
+from timing import limit, stretched  # noqa: E402
+
+
+class Placement(Case):
+    """A lookup has one second, which a busy machine can exceed. Those cases are then repeated."""
+
+    @stretched
+    def test_a_subscription_gets_what_its_client_publishes_later(self, _):
+        program = self.script(
+            """
+            loop = GLib.MainLoop()
+            def start(subscription, publish):
+                seen = []
+                subscription.connect('event', lambda _, event: (seen.append(event), loop.quit()))
+                subscription.start(), publish(), loop.run(), subscription.close()
+                return seen[0]
+            def read_later(subscription, publish):
+                publish()
+                client.describe_bus(bus), publisher.flush()
+                return subscription.next()
+            ways = [lambda: client.publish(bus, 't', 2), lambda: client.publish_async(bus, 't', 2),
+                    lambda: publisher.send('t', 2),
+                    lambda: publisher.send_async('t', 2, None, lambda *_: None)]
+            for number, (read, publish) in enumerate((r, p) for r in (start, read_later) for p in ways):
+                bus = f'b{number}'
+                publisher = Headway.Publisher(client=client, bus=bus)
+                publisher.send('t', 1), publisher.flush()
+                with Headway.Subscription(client=client, bus=bus) as subscription:
+                    event = read(subscription, publish)
+                print(event.json, event.lost)"""
+        )
+        self.assertEqual(self.output(program), ["2 0"] * 8)
+
+    @stretched
+    def test_replies_on_many_other_buses_arrive_even_if_those_are_new(self, _):
+        program = self.script(
+            """
+            other = Headway.Client(uri=client.uri)
+            buses = [f'b{number % 18}' for number in range(20)]
+            other.publish('b0', 't', 1)
+            replies = [Headway.Subscription(client=client, bus=bus) for bus in buses]
+            client.publish('requests', 'ask', 0)
+            for bus in buses: other.publish(bus, 't', 2)
+            events = [subscription.next() for subscription in replies]
+            print({event.json for event in events}, sum(event.lost for event in events))"""
+        )
+        self.assertEqual(self.output(program), ["{2} 0"])
+
+    @stretched
+    def test_all_values_come_first(self, _):
+        program = self.script(
+            """
+            for topic in 'abc': client.publish('b', topic, 1, retain=True)
+            client.publish('b', 'old', 1)
+            subscription = Headway.Subscription(client=client, bus='b', values=True)
+            client.publish('b', 'new', 2), client.publish('b', 'b', 2, retain=True)
+            for event in (subscription.next() for _ in range(4)):
+                print(event.topic, event.json, event.lost)"""
+        )
+        self.assertEqual(self.output(program), ["a 1 0", "c 1 0", "new 2 0", "b 2 0"])
+
+    @stretched
+    def test_the_lookup_leaves_no_subscriber(self, _):
+        program = self.script(
+            """
+            subscription = Headway.Subscription(client=client, bus='b')
+            client.publish('b', 't', 1)
+            while client.describe_bus('b')['subscriber-count']: time.sleep(0.01)
+            print(subscription.next().json)"""
+        )
+        self.assertEqual(self.output(program), ["1"])
+
+    @stretched
+    def test_the_close_of_the_bus_before_the_first_read_is_a_loss(self, _):
+        program = self.script(
+            """
+            client.publish('b', 't', 1)
+            subscription = Headway.Subscription(client=client, bus='b')
+            subscription.connect('lost', lambda *_: None)
+            client.publish('b', 't', 2), client.close_bus('b')
+            print(list(subscription), subscription.lost)"""
+        )
+        self.assertEqual(self.output(program), ["[] -1"])
+
+    def test_a_stalled_headwayd_blocks_no_asynchronous_publish_and_causes_a_loss(self):
+        program = self.script(
+            """
+            def is_looking_up():
+                names = []
+                for task in os.listdir('/proc/self/task'):
+                    try: names.append(open(f'/proc/self/task/{task}/comm').read())
+                    except OSError: pass
+                return 'headway-place\\n' in names
+            client.publish('b', 't', 1), print('ready'), input()
+            subscription = Headway.Subscription(client=client, bus='b')
+            subscription.connect('lost', lambda *_: None)
+            start = time.monotonic()
+            client.publish_async('b', 't', 2)
+            seconds = time.monotonic() - start
+            time.sleep(1)
+            while is_looking_up(): time.sleep(0.01)
+            print(seconds), input()
+            print(client.publish('b', 't', 3))
+            subscription.connect('notify::state', lambda *_: client.publish('b', 't', 4)
+                                 if subscription.state == Headway.State.LIVE else None)
+            event = subscription.next()
+            print(event.json, event.lost)"""
+        )
+        program.wait_lines(1)
+        self.daemon.process.send_signal(signal.SIGSTOP)
+        try:
+            self.proceed(program)
+            program.wait_lines(2)
+        finally:
+            self.daemon.process.send_signal(signal.SIGCONT)
+        self.proceed(program)
+        self.assertEqual(self.output(program)[2:], ["3", "4 -1"])
+        self.assertLess(float(program.out[1]), limit(0.5))
+
+
+class PlacementOverHttp(Placement):
+    http = True
+
+    @stretched
+    def test_a_fork_during_the_lookup_leaves_both_processes_working(self, _):
+        program = self.script(
+            """
+            subscription = Headway.Subscription(client=client, bus='b')
+            client.publish_async('b', 'parent', 1)
+            if os.fork() == 0:
+                own = Headway.Subscription(client=client, bus='c')
+                client.publish('c', 'child', 1)
+                print(own.next().topic)
+                os._exit(0)
+            os.wait()
+            client.describe_bus('b')
+            print(subscription.next().topic)"""
+        )
+        self.assertEqual(self.output(program), ["child", "parent"])
 
 
 class Closing(Case):
