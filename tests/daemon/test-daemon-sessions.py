@@ -95,6 +95,22 @@ class ExpiryTest(SessionsCase):
         self.assert_clean(self.daemon)
         self.assertNotIn(b"private", (self.state / "headway.db").read_bytes())
 
+    def test_the_default_expiry_spares_a_bus_with_values(self):
+        self.begin()
+        self.do("PUT", "/bus/own", {"expireSeconds": DAY})
+        for bus in "own", "value":
+            self.do("POST", f"/bus/{bus}/events", EVENT | {"retain": True})
+        self.do("POST", "/bus/plain/events", EVENT)
+        self.rest(8 * DAY)
+        self.assertEqual(self.names(), ["value"])
+        self.assert_clean(self.daemon)
+        self.begin()
+        self.rest(8 * DAY)
+        self.assertEqual(len(self.do("GET", "/bus/value/values")), 1)
+        self.do("POST", "/bus/value/events", {"topic": "a", "data": None, "retain": True})
+        self.pass_days(8)
+        self.await_end("value")
+
     def test_a_queue_keeps_the_jobs_that_wait_for_its_first_group(self):
         self.begin()
         for bus in "jobs", "empty":
