@@ -26,7 +26,7 @@ typedef enum
   HW_DBUS_CHARGE_PUBLISHER,
   HW_DBUS_CHARGE_SHORTCUT, /* a publisher with `as-calls`, which does not keep headwayd running */
   HW_DBUS_CHARGE_WORKER,   /* its jobs come back when it leaves */
-  HW_DBUS_CHARGE_WATCHER,  /* it gets PropertiesChanged, which does not keep headwayd running */
+  HW_DBUS_CHARGE_WATCHER,  /* it gets PropertiesChanged */
   HW_DBUS_CHARGE_MONITOR,
   HW_DBUS_CHARGE_SEARCH, /* for the listener of a monitor */
   HW_DBUS_N_CHARGES

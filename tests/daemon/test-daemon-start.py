@@ -919,7 +919,6 @@ class IdleTest(Case):
         self.idle_seconds = stretch
         uses = {
             "publish": lambda _, client: client.publish("b"),
-            "list": lambda _, client: client.list_buses(),
             "ping": lambda _, client: client.call("/", "org.freedesktop.DBus.Peer", "Ping"),
             "http": request,
         }
@@ -933,6 +932,17 @@ class IdleTest(Case):
         for daemon, _ in instances.values():
             self.assertEqual(daemon.wait(), 0)
 
+    @stretched
+    def test_stays_while_it_would_lose_events(self, stretch: int) -> None:
+        self.idle_seconds = stretch
+        daemon, client = self.instance("full", "--set=restart-keep-bytes=1M")
+        for _ in range(12):
+            client.manager("Publish", "(sss)", "b", "t", '"%s"' % ("x" * 100_000))
+        with self.assertRaises(subprocess.TimeoutExpired):
+            daemon.wait(stretch + 2.2)
+        client.bus("b", "Close")
+        self.assertEqual(daemon.wait(), 0)
+
     def clog_as_calls(self, client: Client) -> None:
         """Leaves an idle socket, which cannot end because its answers are not read."""
         options = GLib.Variant("(sa{sv})", ("ndjson", {"as-calls": GLib.Variant("b", True)}))
@@ -944,7 +954,7 @@ class IdleTest(Case):
             # Each answer is sent alone, and takes at least 512 bytes of the buffer.
             for _ in range(publisher.getsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF) // 512):
                 publisher.sendall(b'{"topic":"t","data":1}\n')
-                client.get(path_of_bus("b"), BUS, "Name")
+                client.call("/", "org.freedesktop.DBus.Peer", "Ping")
 
     @stretched
     def test_a_socket_with_as_calls_keeps_neither_bus_nor_daemon(self, stretch: int) -> None:
@@ -953,7 +963,9 @@ class IdleTest(Case):
         daemon, client = self.instance("clogged", f"--config={config}")
         client.create("b")
         self.clog_as_calls(client)
-        wait_until(lambda: "b" not in client.list_buses(), "the expiry")
+        # Listing the buses over D-Bus would make the client a watcher.
+        with contextlib.closing(daemon.http()) as connection:
+            wait_until(lambda: ask(connection, "GET", "/bus")[1] == [], "the expiry")
         self.assertEqual(daemon.wait(), 0)
 
     def test_never_by_default_nor_with_a_tcp_address(self) -> None:

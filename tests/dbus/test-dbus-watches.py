@@ -5,6 +5,7 @@ Environment: HEADWAY_PROXY_CLIENT: the program of proxy-client.c.
 """
 
 import os
+import subprocess
 import time
 
 from daemon_harness import BUS, NAME, ROOT, SUBSCRIPTION, Case, Gio, Refused, main, wait_until
@@ -258,13 +259,15 @@ class LimitTest(SessionCase):
 
 class IdleTest(Case):
     @stretched
-    def test_a_watcher_does_not_keep_headwayd_running(self, stretch):
+    def test_a_watcher_keeps_headwayd_running_until_it_leaves(self, stretch):
         client = self.client()
         daemon = self.run_daemon(f"--idle-exit={2 * stretch}s")
         bus = client.create("b", **options(storage="durable"))
         for path in ROOT, bus, create_group(client, "g"):
             get_all(client, path)
-        client.list_buses()
+        with self.assertRaises(subprocess.TimeoutExpired):
+            daemon.wait(2 * stretch + 2.2)
+        client.leave()
         self.assertEqual(daemon.wait(), 0)
 
 
