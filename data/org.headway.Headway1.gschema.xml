@@ -23,7 +23,7 @@
       <range min="0"/>
       <default>604800</default>
       <summary>Expiry time of an unused bus</summary>
-      <description>A memory bus is closed after this time without a use, such as a publish, a subscriber, a connected publisher or a consumer group. Only its last event id is kept. Only the time in which headwayd runs counts. The bus option expire-seconds takes precedence. 0 disables expiry. Takes effect immediately.</description>
+      <description>A memory bus without values is closed after this time without a use, such as a publish, a subscriber, a connected publisher or a consumer group. Only its last event id is kept. Only the time in which headwayd runs counts. The bus option expire-seconds takes precedence. 0 disables expiry. Takes effect immediately.</description>
     </key>
 
     <key name="ring-size" type="u">
@@ -102,7 +102,7 @@
       <range min="1048576" max="1099511627776"/>
       <default>4294967296</default>
       <summary>Size limit of all durable buses</summary>
-      <description>Disk space for all durable buses. Events can use three quarters of it, and the rest is database overhead. When it is full, the largest bus without a reservation loses its oldest events. A reservation that does not fit fails with QuotaExceeded. Takes effect immediately, but a lower limit closes no bus.</description>
+      <description>Disk space for all durable buses. Events can use three quarters of it, and the rest is database overhead. When it is full, the largest bus without a reservation loses its oldest events. A reservation that does not fit fails with QuotaExceeded. Takes effect immediately, but a lower limit closes no bus. Without this setting, the last value that was given stays in force if it is above the default.</description>
     </key>
 
     <key name="restart-keep-bytes" type="t">

@@ -17,17 +17,17 @@ summary_add (HwExpirySummary *self, char *latest)
 /* Returns: (transfer full) (nullable): the part of a log line that names the buses, if a line is
  * due. The summary then starts anew. */
 static char *
-summary_take (HwExpirySummary *self, gboolean is_last, gint64 now_us)
+summary_take (HwExpirySummary *self, const char *adjective, gboolean is_last, gint64 now_us)
 {
   char *text;
 
   if (self->count == 0 || (now_us < self->next_us && !is_last))
     return NULL;
   if (self->count == 1)
-    text = g_strconcat ("the expired durable bus ", self->latest, NULL);
+    text = g_strdup_printf ("the %s durable bus %s", adjective, self->latest);
   else
-    text =
-      g_strdup_printf ("%u expired durable buses, most recently %s", self->count, self->latest);
+    text = g_strdup_printf ("%u %s durable buses, most recently %s", self->count, adjective,
+                            self->latest);
   g_free (self->latest);
   *self = (HwExpirySummary){ .next_us = now_us + G_TIME_SPAN_MINUTE };
   return text;
@@ -36,8 +36,10 @@ summary_take (HwExpirySummary *self, gboolean is_last, gint64 now_us)
 void
 hw_expired_log (HwEngine *engine, gint64 now_us)
 {
-  g_autofree char *expired = summary_take (&engine->expired, engine->is_shut_down, now_us);
-  g_autofree char *unrestored = summary_take (&engine->unrestored, engine->is_shut_down, now_us);
+  g_autofree char *expired =
+    summary_take (&engine->expired, "expired", engine->is_shut_down, now_us);
+  g_autofree char *unrestored =
+    summary_take (&engine->unrestored, "closed", engine->is_shut_down, now_us);
 
   if (expired != NULL)
     g_message ("deleted %s (option expire-seconds)", expired);
@@ -57,10 +59,8 @@ hw_expired_close (HwEngine *engine, HwBus *bus)
     return;
   g_info ("closing bus \"%s\", which has been unused for too long", log->name);
   if (log->options.storage == HW_STORAGE_DURABLE)
-    {
-      hw_log_mark_expired (log);
-      summary_add (&engine->expired, g_strdup_printf ("\"%s\"", log->name));
-    }
+    summary_add (&engine->expired, g_strdup_printf ("\"%s\"", log->name));
+  hw_log_remember_options (log);
   hw_bus_close (bus);
 }
 

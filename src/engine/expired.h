@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* Closes buses that have expired, and restores their options when they are used again.
+/* Closes buses that have expired, and restores the options of closed buses that are used again.
  *
- * A durable bus that expires leaves its options with the store, so that a publisher who comes back
+ * A durable bus that expires or is closed leaves its options with the store, so that a publisher
  * does not get a bus in memory. Two kinds of incidents are logged, each in at most one line a
  * minute: the expiry of a durable bus, and its return with lower options. */
 #pragma once
@@ -12,13 +12,13 @@ G_BEGIN_DECLS
 
 /* Closes @bus, which has been unused for too long. */
 void hw_expired_close (HwEngine *engine, HwBus *bus);
-/* Sets @options to the options that the bus @name had when it expired, lowered to what @caller may
- * ask for. Returns: FALSE if no bus of that name has expired. */
+/* Sets @options to the options that the bus @name had when it was closed, lowered to what @caller
+ * may ask for. Returns: FALSE if the store remembers no options for that name. */
 gboolean hw_expired_choose_options (HwEngine *engine,
                                     const HwCaller *caller,
                                     const char *name,
                                     HwBusOptions *options);
-/* Notes that the expired bus @name is created again with @options, and logs the options that differ
+/* Notes that the closed bus @name is created again with @options, and logs the options that differ
  * from its former ones. */
 void hw_expired_note_return (HwEngine *engine,
                              const char *name,

@@ -58,8 +58,8 @@ void hw_engine_create (HwEngine *self,
                        gpointer user_data);
 
 /* Finds the bus @name. A missing bus is created with the default options if auto-create-buses is on
- * and the caller may publish there; otherwise the error is NO_SUCH_BUS. A durable bus that has
- * expired gets its former options instead, within the limits of @caller. The other errors are those
+ * and the caller may publish there; otherwise the error is NO_SUCH_BUS. A durable bus that was
+ * closed gets its former options instead, within the limits of @caller. The other errors are those
  * of hw_engine_create(). */
 void hw_engine_ensure (HwEngine *self,
                        const HwCaller *caller,

@@ -35,15 +35,15 @@ class Draining(RunCase):
         self.headway("pub", "run", "t", "1", "--in=1h")
         self.assertEqual(self.describe()["storage"], "durable")
 
-    def test_a_scheduled_event_gets_a_warning_if_a_publish_has_created_the_bus_first(self):
+    def test_a_scheduled_event_gets_a_durable_bus_even_if_a_publish_has_created_it_first(self):
         self.stop_reader(drain_ms=2000)
         self.headway("close", "run")
         self.start("pub", "run", "first", "1")
         # Nothing shows that this publish is waiting for the name.
         time.sleep(0.5)
         self.headway("pub", "run", "t", "1", "--in=1h")
-        has_warned = "is in memory" in self.errors
-        self.assertEqual(has_warned, self.describe()["storage"] == "memory")
+        self.assertNotIn("is in memory", self.errors)
+        self.assertEqual(self.describe()["storage"], "durable")
 
     def test_a_new_subscriber_fails_because_it_could_miss_the_next_bus(self):
         self.stop_reader(drain_ms=600_000)

@@ -61,12 +61,6 @@ class Commands(Case):
         self.assertEqual(reader.wait_exit(), 0)
         self.assertEqual(numbers(reader), [1])
 
-    def test_closing_a_durable_bus_says_what_a_new_one_will_be(self):
-        self.run_headway("create", "durable", "--storage=durable")
-        self.run_headway("create", "plain")
-        self.assertIn("headway create durable --storage=durable", self.run_headway("close", "durable")[1])
-        self.assertEqual(self.run_headway("close", "plain"), ("", ""))
-
     def retain(self):
         for topic, data in (("a.x", "1"), ("a.y", "2"), ("a.x", "3"), ("b", "4")):
             self.run_headway("pub", "demo", topic, data, "--retain")

@@ -106,12 +106,15 @@ class Host(ShellCase):
         verdicts = self.run_shell("headway log verdicts --data").splitlines()
         self.assertEqual([json.loads(line)["call"] for line in verdicts], self.published())
 
-    def test_calls_are_denied_without_the_queue_of_verdicts(self):
+    def test_a_verdict_reaches_the_audit_after_the_queue_was_closed(self):
         self.start_policy()
-        for command in "headway close verdicts", "headway create verdicts":
-            self.run_shell(command)
-            self.assertIn("gave no verdict", self.call("coder", id=1, tool="search"))
-        self.assertEqual(self.published(), [])
+        self.run_shell("headway close verdicts")
+        self.assertEqual(self.call("coder", id=1, tool="search"), "")
+        queue = json.loads(self.run_shell("headway info verdicts --json"))
+        self.assertEqual((queue["storage"], queue["whenFull"]), ("durable", "refuse"))
+        self.start(AUDIT)
+        harness.wait_for(self.audited, "the verdict")
+        self.assertEqual([each["call"] for each in self.audited()], self.published())
 
     def test_the_guard_exits_with_the_error_that_ends_it(self):
         other = self.start("exec headway handle tools other --phase=pre --name=policy -- true")

@@ -286,7 +286,7 @@ class ExpiryTest(UnusedCase):
         self.advance(DAY + HOUR)
         self.assertEqual(self.list_open(), set())
 
-    def test_a_publish_brings_an_expired_bus_back_with_its_options(self) -> None:
+    def test_a_publish_brings_an_expired_or_closed_bus_back_with_its_options(self) -> None:
         options = {"expireSeconds": DAY, "maxSubscribers": 7}
         a, b = self.machine("a").join(**options), self.machine("b")
         a.post({})
@@ -303,7 +303,13 @@ class ExpiryTest(UnusedCase):
         a.call("DELETE", status=204)
         self.wait_until_gone(b)
         b.post({})
-        self.assertNotIn("expireSeconds", b.call("GET"))
+        found = b.call("GET")
+        self.assertEqual(found, found | options | {"storage": "cluster"})
+        self.create(a, "jobs", **options)
+        a.call("DELETE", status=204)
+        self.wait_until_gone(b)
+        self.create(b, "jobs")
+        self.assertNotEqual(b.call("GET")["maxSubscribers"], 7)
 
     def test_an_expired_name_keeps_one_row_and_takes_other_options(self) -> None:
         a = self.machine("a")

@@ -289,7 +289,7 @@ class UpgradeTest(SetupCase):
         self.load_fixture()
         self.assert_has_the_fixture(self.machine("a"))
         # Machines of the first release insist on version 5.
-        self.assertEqual(self.sql("SELECT headway.version(), * FROM headway.revision"), "5|11|9")
+        self.assertEqual(self.sql("SELECT headway.version(), * FROM headway.revision"), "5|11|10")
         functions = self.sql(FUNCTIONS)
         self.machine("b").join()
         self.assertEqual(self.sql(FUNCTIONS), functions)

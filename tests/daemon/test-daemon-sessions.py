@@ -282,14 +282,31 @@ class ReturnTest(SessionsCase):
             # This commit follows those of the expiry.
             self.do("PUT", "/bus/sync", EXPIRING)
 
-    def test_creating_and_closing_by_hand_restore_nothing(self):
+    def test_creating_by_hand_restores_nothing(self):
         self.begin()
-        self.expire("closed", "created")
+        self.expire("created")
         self.do("PUT", "/bus/created", {})
-        self.assertEqual((self.publish("closed"), self.publish("created")), ("durable", "memory"))
-        self.do("DELETE", "/bus/closed")
-        self.expire()
-        self.assertEqual((self.publish("closed"), self.publish("created")), ("memory", "memory"))
+        self.assertEqual(self.publish("created"), "memory")
+        self.do("DELETE", "/bus/created")
+        self.assertEqual(self.publish("created"), "memory")
+
+    def test_a_closed_durable_bus_returns_with_its_options(self):
+        options = {"storage": "durable", "whenFull": "refuse", "keepBytes": 2 << 20, "ringSize": 7}
+        self.begin()
+        for bus in "soon", "later":
+            self.do("PUT", f"/bus/{bus}", options)
+            self.do("DELETE", f"/bus/{bus}")
+        self.do("PUT", "/bus/memory", {"ringSize": 7})
+        self.do("DELETE", "/bus/memory")
+        self.publish("soon")
+        self.daemon.close()
+        self.begin()
+        self.publish("later")
+        for bus in "soon", "later":
+            found = self.do("GET", f"/bus/{bus}")
+            self.assertEqual(found, found | options | {"firstEventId": 2, "lastEventId": 2})
+        self.publish("memory")
+        self.assertNotEqual(self.do("GET", "/bus/memory")["ringSize"], 7)
 
     def test_the_caller_is_checked_and_charged_and_the_journal_told(self):
         self.begin(f"--set=store-max-bytes={80 << 20}")

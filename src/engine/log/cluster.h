@@ -37,7 +37,7 @@ typedef struct
   guint64 n_inbox_refused; /* rows in that inbox that were refused */
   /* The bus has other options than this machine asked for when it joined. */
   gboolean has_other_options;
-  /* Nobody has chosen the options of this new bus, so those of an expired one take their place. */
+  /* Nobody has chosen the options of this new bus, so those of a closed one take their place. */
   gboolean is_implicit;
   /* Owned, nullable: HwGroupInfo without names, which a leader on another machine has reported for
    * the statistics; see cluster/survey.h. */

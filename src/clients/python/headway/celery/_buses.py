@@ -227,7 +227,7 @@ class Buses:
 
     # Buses
 
-    def _create(self, bus: str, plan: _Plan, retry_for: float = 0, method: str = "PUT") -> None:
+    def _create(self, bus: str, plan: _Plan, retry_for: float = 0) -> None:
         """Creates a bus with the first size of `plan` that headwayd grants.
 
         It is not an error if another process has just created the bus.
@@ -237,7 +237,7 @@ class Buses:
             options: Json = {"storage": "persistent", **plan.options}
             options.update({} if size is None else {"keepBytes": size << 20})
             try:
-                self.call(_calls.put_bus(bus, options, method, timeout=TIMEOUT), retry_for)
+                self.call(_calls.put_bus(bus, options, "PUT", timeout=TIMEOUT), retry_for)
                 if size is None and plan.mebibytes:
                     log.warning(
                         'bus "%s" has only the default size, because %d MiB could not be reserved; '
@@ -396,18 +396,10 @@ class Buses:
         self.is_queue = is_queue
 
     def _ensure_tasks(self) -> None:
-        """Creates the task bus, or makes it persistent again.
-
-        The latter is needed because a publish just after the bus was deleted creates it in memory.
-        """
+        """Creates the task bus if it is missing."""
         bus = self.find(bus_path(self.tasks))
-        if bus is None or (self.is_queue and bus["storage"] == "memory"):
-            self._create(
-                self.tasks,
-                _Plan({"whenFull": "refuse"}, ("--queue",), (QUEUE_MIB,)),
-                method="PUT" if bus is None else "PATCH",
-            )
-            bus = None
+        if bus is None:
+            self._create(self.tasks, _Plan({"whenFull": "refuse"}, ("--queue",), (QUEUE_MIB,)))
         self._check_tasks(bus)
 
     # Groups
