@@ -261,8 +261,8 @@ handle_set_storage (HwDBusCall *call)
   GError *error = NULL;
 
   if (hw_bus_options_parse (&options, given, &error))
-    hw_engine_set_storage (call->door->engine, &call->peer->caller, bus, &options, hw_clock_now (),
-                           on_done, call);
+    hw_engine_request_change (call->door->engine, &call->peer->caller, bus, &options,
+                              hw_clock_now (), on_done, call);
   else
     hw_dbus_call_fail (call, error);
 }

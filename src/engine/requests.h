@@ -48,6 +48,16 @@ void hw_engine_request_close (HwEngine *self,
                               HwStoreDone done,
                               gpointer user_data);
 
+/* Like hw_engine_set_storage(), but asks the leader of a cluster bus first whether the change could
+ * drop jobs. */
+void hw_engine_request_change (HwEngine *self,
+                               const HwCaller *caller,
+                               HwBus *bus,
+                               const HwBusOptions *options,
+                               HwInstant now,
+                               HwStoreDone done,
+                               gpointer user_data);
+
 /* Ends a long poll without a reply, and releases the jobs that were collected for it. Returns:
  * FALSE if no long poll is waiting. */
 gboolean hw_reply_to_cancel (HwReplyTo *self, HwInstant now);

@@ -872,7 +872,7 @@ class TokensOfOneUserTest(AccessCase):
 
 @long(also_small=True)
 class FloodTest(LimitsCase):
-    """A bus that holds all jobs of a flood and of a quiet principal gets less room."""
+    """A bus that holds all jobs of a flood and of a quiet principal is to get less room."""
 
     def flood(self, options, batches=30, **settings):
         self.begin(**settings)
@@ -894,37 +894,62 @@ class FloodTest(LimitsCase):
         )
         self.assert_counts("b/groups/g", done=len(events), lost=self.count + 100 - len(events))
 
+    def assert_refused_until_done(self, change):
+        before = self.call("GET", "b")
+        status, refusal = self.ask("PATCH", "b", change)
+        self.assertEqual((status, refusal["code"]), (400, "invalid_option"))
+        self.assertIn("unfinished jobs", refusal["error"])
+        after = self.call("GET", "b")
+        self.assertEqual([after.get(key) for key in change], [before.get(key) for key in change])
+        self.assertEqual(len(list(self.work("b/groups/g"))), self.count)
+        self.call("PATCH", "b", change)
+
     def test_from_durable_to_memory(self):
         self.flood({**DURABLE, "keepBytes": 8 * UNIT, "ringMaxBytes": UNIT})
-        self.call("PATCH", "b", {"storage": "memory"})
-        self.assert_only_the_flood_lost()
+        self.assert_refused_until_done({"storage": "memory"})
 
     def test_from_memory_to_durable(self):
         self.flood({})
-        self.call("PATCH", "b", {**DURABLE, "keepBytes": UNIT})
-        self.assert_only_the_flood_lost()
+        self.assert_refused_until_done({**DURABLE, "keepBytes": UNIT})
 
     def test_from_refuse_to_drop(self):
         self.flood({**QUEUE, "keepBytes": 2 * UNIT}, batches=6)
         for _ in range(25 * SCALE):
             self.call("POST", "b/events", [event(1000, "other", principal="other")] * 100)
-        self.call("PATCH", "b", {"whenFull": "drop"})
-        self.assert_only_the_flood_lost()
+        self.assert_refused_until_done({"whenFull": "drop"})
 
     def test_a_lower_keep_bytes(self):
         self.flood({**DURABLE, "keepBytes": 8 * UNIT})
-        self.call("PATCH", "b", {"keepBytes": UNIT})
-        self.assert_only_the_flood_lost()
+        self.assert_refused_until_done({"keepBytes": UNIT})
+
+    def test_a_lower_keep_seconds(self):
+        self.flood({**DURABLE, "keepBytes": 8 * UNIT})
+        self.assert_refused_until_done({"keepSeconds": 3600})
 
     def test_a_lower_ring_max_bytes(self):
         self.flood({})
-        self.call("PATCH", "b", {"ringMaxBytes": UNIT})
-        self.assert_only_the_flood_lost()
+        self.assert_refused_until_done({"ringMaxBytes": UNIT})
 
     def test_a_lower_ring_size(self):
         self.flood({"ringMaxBytes": 4 * UNIT})
-        self.call("PATCH", "b", {"ringSize": 100})
-        self.assert_only_the_flood_lost()
+        self.assert_refused_until_done({"ringSize": 100})
+
+    def test_changes_that_keep_all_jobs_are_accepted(self):
+        self.flood({**DURABLE, "keepBytes": 32 * UNIT})
+        # The jobs fit into a quarter of the bus, then into its history, and then it is a queue.
+        self.call("PATCH", "b", {"keepSeconds": 3600})
+        self.call("PATCH", "b", {"keepBytes": 4 * UNIT})
+        self.call("PATCH", "b", {"keepBytes": UNIT, "whenFull": "refuse"})
+        self.restart()
+        self.assertEqual(len(list(self.work("b/groups/g"))), self.count)
+
+    def test_a_queue_keeps_the_jobs_for_its_first_group(self):
+        self.begin()
+        self.call("PUT", "b", {**QUEUE, "keepBytes": 8 * UNIT})
+        for _ in range(12 * SCALE):
+            self.call("POST", "b/events", [event(1000)] * 100)
+        self.assertEqual(self.ask("PATCH", "b", {"whenFull": "drop", "keepBytes": UNIT})[0], 400)
+        self.call("PATCH", "b", {"whenFull": "drop"})
 
     def test_a_small_restart_keep_bytes(self):
         self.flood({}, restart_keep_bytes=UNIT // 4)

@@ -3,6 +3,7 @@
 
 #include "engine/groups/retention.h"
 
+#include "base/error.h"
 #include "engine/groups/costs.h"
 #include "engine/groups/held.h"
 #include "engine/groups/job.h"
@@ -131,4 +132,84 @@ hw_groups_examine (HwGroups *self, guint64 first_id)
       hw_groups_schedule_flush (self, HW_FLUSH_US);
     }
   return budget <= 0;
+}
+
+/* --- Changes of the retention ---------------------------------------------------------------- */
+
+HwJobExtent
+hw_groups_get_extent (const HwGroups *self)
+{
+  guint64 first_id;
+
+  if (self == NULL)
+    return (HwJobExtent){ 0 };
+  first_id = MIN (hw_unfinished_next (&self->unfinished, 1).id, hw_groups_get_scan_start (self));
+  return (HwJobExtent){
+    .bytes = hw_groups_measure_unfinished (self),
+    .first_id = first_id,
+    .is_contiguous = self->unfinished.n_events == self->log->last_id + 1 - first_id,
+    .is_unclaimed = self->list->len == 0,
+  };
+}
+
+static guint64
+get_byte_limit (const HwBusOptions *options)
+{
+  return options->storage == HW_STORAGE_MEMORY ? options->ring_max_bytes : options->keep_bytes;
+}
+
+static guint64
+get_event_limit (const HwBusOptions *options)
+{
+  return options->storage == HW_STORAGE_MEMORY ? options->ring_size : G_MAXUINT64;
+}
+
+static gboolean
+is_shorter (const HwBusOptions *options, const HwBusOptions *old)
+{
+  return options->keep_seconds > 0 &&
+         (old->keep_seconds == 0 || options->keep_seconds < old->keep_seconds);
+}
+
+gboolean
+hw_groups_is_retention_lower (const HwLog *log, const HwBusOptions *options)
+{
+  const HwBusOptions *old = &log->options;
+
+  return options->when_full != HW_WHEN_FULL_REFUSE &&
+         (old->when_full == HW_WHEN_FULL_REFUSE || is_shorter (options, old) ||
+          get_byte_limit (options) < get_byte_limit (old) ||
+          get_event_limit (options) < get_event_limit (old));
+}
+
+/* Whether the history of @log would have all @jobs with @options. Only the sizes of unfinished
+ * events are known, so if other events lie between the jobs, the whole history has to fit. */
+static gboolean
+stay_in_history (const HwLog *log, const HwBusOptions *options, const HwJobExtent *jobs)
+{
+  guint64 first_kept = hw_log_get_first_id (log);
+  guint64 history = log->options.storage == HW_STORAGE_MEMORY ? log->ring.bytes : log->stored_bytes;
+
+  return first_kept > 0 && jobs->first_id >= first_kept && !is_shorter (options, &log->options) &&
+         log->last_id + 1 - jobs->first_id <= get_event_limit (options) &&
+         (jobs->is_contiguous ? jobs->bytes : history) <= get_byte_limit (options);
+}
+
+gboolean
+hw_groups_check_retention (const HwLog *log,
+                           const HwBusOptions *options,
+                           const HwJobExtent *jobs,
+                           GError **error)
+{
+  /* Events are held beyond the history only for a group. */
+  guint64 capacity = jobs->is_unclaimed ? 0 : get_byte_limit (options) / CAPACITY_DIVISOR;
+
+  if (jobs->bytes <= capacity || !hw_groups_is_retention_lower (log, options) ||
+      stay_in_history (log, options, jobs))
+    return TRUE;
+  return HW_REFUSE (error, HW_ERROR_INVALID_OPTION,
+                    "bus \"%s\" has %" G_GUINT64_FORMAT " bytes of unfinished jobs, which this "
+                    "change could delete; finish or cancel them first, or use a queue (when-full "
+                    "\"refuse\"), which keeps them",
+                    log->name, jobs->bytes);
 }
