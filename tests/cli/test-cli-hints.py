@@ -102,7 +102,7 @@ class Hints(Case):
         self.assertEqual(
             work("thumbnail"),
             'headway: creating group "thumbnail" beside the existing groups of bus "b": thumbnails\n'
-            "headway: it will run all 3 stored events\n",
+            "headway: it will run all stored events, from id 1 to 3\n",
         )
         self.assertEqual(work("thumbnail"), "")
         self.assertNotIn("stored", work("later", "--from=now"))

@@ -593,7 +593,10 @@ class Commands(JobCase):
         self.publish(5)
         self.assertEqual(
             self.wait_for_first_worker(),
-            (0, 'headway: bus "b" no longer has its first 3 events, so the new group misses them'),
+            (
+                0,
+                'headway: bus "b" no longer has its events before id 4, so the new group misses them',
+            ),
         )
 
     def test_the_script_of_the_manual_keeps_its_input_after_a_failure(self):

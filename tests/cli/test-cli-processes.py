@@ -647,7 +647,7 @@ class Starting(ProcessCase):
                 '"#!" line', self.run_headway("work", "jobs", "g", "--", str(script), status=1)[1]
             )
 
-    def test_a_new_group_says_how_many_events_are_gone(self):
+    def test_a_new_group_says_which_events_are_gone(self):
         def work(group, *options):
             return self.run_headway(
                 "work", "small", group, "--until-empty", *options, "--", "true"
@@ -657,7 +657,7 @@ class Starting(ProcessCase):
         self.run_headway("pub", "small", "t", "--lines", stdin="x\n" * 4)
         self.assertNotIn("no longer", work("early"))
         self.run_headway("pub", "small", "t", "--lines", stdin="x\n" * 3)
-        self.assertIn("no longer has its first 3 events", work("g"))
+        self.assertIn("no longer has its events before id 4", work("g"))
         self.assertNotIn(
             "no longer", work("g") + work("now", "--from=now") + work("newest", "--newest-only")
         )

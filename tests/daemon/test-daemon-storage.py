@@ -346,6 +346,50 @@ class RetentionTest(StorageCase):
         self.assertEqual(len(self.replay(bus="quiet")), 100)
         self.assertEqual(self.post({"data": "x" * 700_000}, status=200 if IS_LONG else 413).get("limit"), None if IS_LONG else bound // 16)
 
+    def test_only_a_given_setting_lowers_the_limit_of_the_store(self) -> None:
+        self.begin("store-max-bytes=14G\n", storage="durable")
+        self.call("PUT", "", {}, 201, bus="memory")
+        self.assertNotIn("storeMaxBytes", self.call("GET", bus="memory"))
+        for given, limit in (None, 14), (None, 14), (6, 6), (None, 6), (1, 1), (None, 4):
+            self.options = [f"--set=store-max-bytes={given}G"] if given else []
+            self.restart(is_crash=False)
+            self.assertEqual(self.call("GET")["storeMaxBytes"], limit << 30)
+            self.assertRegex(self.headway("info", "b"), rf"store limit  {limit}\.0.GiB for all")
+
+    def test_a_large_database_without_a_recorded_limit_is_not_cut_to_the_default(self) -> None:
+        self.begin(storage="durable")
+        self.assert_clean(self.daemon)
+        # SQLite ignores the hole at the end of the file.
+        os.truncate(f"{self.folder}/state/headway.db", 6 << 30)
+        self.daemon = self.run_daemon(*self.options)
+        self.assertEqual(self.call("GET")["storeMaxBytes"], 9 << 30)
+        self.restart(is_crash=False)
+        self.assertEqual(self.call("GET")["storeMaxBytes"], 9 << 30)
+
+    def test_a_new_name_is_new_after_a_restore(self) -> None:
+        def create_group(bus: str, group: str) -> str:
+            command = os.environ["HEADWAY"], f"--http=unix:{self.daemon.socket}", "group", "create", bus, group
+            return subprocess.run(command, capture_output=True, text=True, check=True, env={**os.environ, "LC_ALL": "C"}).stderr
+
+        self.begin(storage="durable")
+        self.post({})
+        self.assert_clean(self.daemon)
+        os.remove(f"{self.folder}/state/lock")
+        self.daemon = self.run_daemon(*self.options)
+        self.assertIn("copied or restored", self.daemon.errors())
+        self.daemon.close()
+        self.daemon = self.run_daemon(*self.options)
+        self.call("PUT", "", {"ringSize": 1}, 201, bus="new")
+        first_id = self.post({}, bus="new")["lastId"]
+        self.assertGreater(first_id, 1 << 50)
+        self.assertNotIn("truncated", self.call("GET", "/log?after=0", bus="new"))
+        self.assertNotIn("no longer", create_group("new", "early"))
+        self.post({}, bus="new")
+        self.assertIn(f"no longer has its events before id {first_id + 1},", create_group("new", "late"))
+        create_group("b", "first")
+        last_id = self.post({})["lastId"]
+        self.assertIn(f"all stored events, from id 1 to {last_id}\n", create_group("b", "second"))
+
     def test_the_largest_unreserved_bus_gives_way(self) -> None:
         self.begin(f"store-max-bytes={4 * MIB}\n", storage="durable")
         self.call("PUT", "", {"storage": "durable", "keepBytes": 2 * MIB}, 201, bus="reserved")

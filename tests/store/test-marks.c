@@ -436,7 +436,7 @@ test_loss_is_reported_for_4096_closes (gconstpointer is_reloaded)
   for (guint i = 0; i < 100; i++)
     hw_records_put (changes, g_strdup ("7;storage=durable"), "closed/expired%u", i);
   hw_marks_init (&marks, changes, changes);
-  hw_marks_raise (&marks);
+  hw_marks_raise (&marks, TRUE);
   g_assert_cmpint (g_tree_nnodes (marks.expired), ==, 100);
   close_names (&marks, 1, 2000, marks.floor + 1);
   if (*(const gboolean *) is_reloaded)
