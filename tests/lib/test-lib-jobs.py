@@ -41,6 +41,22 @@ class Jobs(Case):
         )
         self.assertEqual(self.output(program), ["1", "cancelled False False", "True"])
 
+    def test_a_block_that_is_left_after_a_cancellation_does_not_finish_its_job(self):
+        program = self.work(
+            """
+            jobs(5)
+            one = worker(batch=5)
+            held = [one.next() for _ in range(5)]
+            client.cancel_jobs('b', {'ids': [1, 2, 3, 4]})
+            with held[0] as job: until(job.get_cancellable().is_cancelled)
+            with held[1] as job: until(job.cancellable.is_cancelled)
+            with held[2] as job: until(job.props.cancellable.is_cancelled)
+            with held[3]: pass
+            with held[4] as job: job.cancellable.is_cancelled()
+            print(*[job['state'] for job in client.wait_for_jobs('b', {'ids': range(1, 6)})])"""
+        )
+        self.assertEqual(self.output(program), ["cancelled cancelled cancelled done done"])
+
     def test_large_results_are_sent_in_several_requests(self):
         program = self.work(
             """

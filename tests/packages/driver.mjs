@@ -59,7 +59,7 @@ async function handle(command, job) {
     }[data.raise];
   }
   return data.result === 'not JSON'
-    ? 1n
+    ? new Map()
     : data.result === 'too large'
       ? 'x'.repeat(70_000)
       : data.result;

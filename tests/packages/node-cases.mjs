@@ -11,7 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { Client, HeadwayError, Job, JobFailed, PermanentFailure, Retry } from 'headway-client';
 
-import { client, onWarning, until, warnings } from './node-rig.mjs';
+import { answer, client, onWarning, startProxy, until, warnings } from './node-rig.mjs';
 
 async function fill(bus, values, groupOptions = {}) {
   await client.createBus(bus, { queue: true });
@@ -94,7 +94,7 @@ export async function aBadResultFailsOnlyItsJob(bus) {
   circle.self = circle;
   const bad = [
     circle,
-    1n,
+    /a/,
     { a: NaN },
     new Map(),
     { later: Promise.resolve() },
@@ -128,32 +128,35 @@ export async function badProgressThrowsInTheHandler(bus) {
 }
 
 // @long
-export async function aBlockedEventLoopLosesTheLease(bus) {
-  const [id] = await fill(bus, [1], { attempts: 1 });
-  await client.work(
-    bus,
-    'g',
-    async (job) => {
-      execFileSync('curl', [
-        '-fsS',
-        '--unix-socket',
-        client.address.replace('http+unix:', ''),
-        `http://localhost/bus/${bus}/jobs?id=${id}&wait=30s`,
-      ]);
-      await once(job.signal, 'abort');
-      return job.signal.reason.code;
-    },
-    { leaseMs: 100, untilEmpty: true },
+export async function aHandlerThatReturnsAfterItsAbortIsNotDone(bus) {
+  const [cancelled, late] = await fill(bus, [1, 2], { attempts: 1, timeoutMs: 3000 });
+  async function handle(job) {
+    const aborted = once(job.signal, 'abort');
+    if (job.id === cancelled) await client.cancelJobs(bus, { ids: [job.id] });
+    await aborted;
+    return 'partial';
+  }
+  await client.work(bus, 'g', handle, { concurrency: 2, untilEmpty: true });
+  const jobs = await client.listJobs(bus, { ids: [cancelled, late] });
+  assert.deepEqual(
+    jobs.map((job) => job.state),
+    ['cancelled', 'failed'],
   );
-  assert.equal(await client.wait(bus, id), 'lease_lost');
-  assert.match(warnings.join(), /may run twice/);
 }
 
-export async function aHandlerThatBlocksPastItsLeaseCausesAWarning(bus) {
-  const [id] = await fill(bus, [1], { attempts: 1 });
-  const block = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 150);
-  await client.work(bus, 'g', block, { leaseMs: 100, untilEmpty: true });
-  assert.match(warnings.join(), new RegExp(`job ${id} .* may run twice; .* raise leaseMs`));
+export async function aWorkerSendsOnlyTheFromThatItWasGiven(bus) {
+  const proxy = await startProxy();
+  for (const from of [undefined, 'now', 'oldest']) {
+    proxy.faults.push(answer(404, '{"code":"session_not_found","error":"absent"}'));
+    await client.createBus(bus, { queue: true });
+    await proxy.client.work(bus, 'g', () => {}, { from, topics: ['t'], untilEmpty: true });
+  }
+  assert.deepEqual(
+    proxy.requests
+      .filter(({ method }) => method === 'PUT')
+      .map(({ body }) => JSON.parse(body).from),
+    [undefined, undefined, 'oldest'],
+  );
 }
 
 export async function waitingForAJobForLongerThanALeaseCausesNoWarning(bus) {
@@ -406,7 +409,7 @@ export async function badArgumentsAreRefused(bus) {
     invalid_name: ['..', 'a/b', 'a?b', '', undefined].map(
       (name) => () => client.publish(name, 't', 1),
     ),
-    invalid_json: [undefined, NaN, new Set(), 1n].map(
+    invalid_json: [undefined, NaN, new Set(), /a/].map(
       (data) => () => client.publish(bus, 't', data),
     ),
     invalid_request: [
@@ -571,7 +574,7 @@ export async function anotherServerIsNotTakenForHeadwayd(bus) {
 }
 
 export async function largeIntegersKeepTheirDigitsOrWarn(bus) {
-  const exact = new Client({ bigInt: true, onWarning });
+  const rounding = new Client({ bigInt: false, onWarning });
   const texts = { text: ':9007199254740993, "9007199254740993" \\', '9007199254740993': 'key' };
   const data = {
     ids: [2n ** 62n + 1n, -(2n ** 63n), 10n ** 400n, 1152921504606847000n, 2n ** 53n, 10n ** 18n],
@@ -579,21 +582,21 @@ export async function largeIntegersKeepTheirDigitsOrWarn(bus) {
     ...texts,
   };
   await fill(bus, [{ ...texts, number: 2 ** 60 }]);
-  await client.history(bus);
+  await rounding.history(bus);
   assert.deepEqual(warnings, []);
-  await assert.rejects(client.publish(bus, 't', data), /the option bigInt/);
-  const id = await exact.publish(bus, 't', data);
-  await exact.work(bus, 'g', (job) => job.data, { untilEmpty: true });
+  await assert.rejects(rounding.publish(bus, 't', data), /the option bigInt/);
+  const id = await client.publish(bus, 't', data);
+  await client.work(bus, 'g', (job) => job.data, { untilEmpty: true });
   assert.deepEqual(
-    [await exact.wait(bus, id), (await exact.history(bus))[1].data, warnings],
+    [await client.wait(bus, id), (await client.history(bus))[1].data, warnings],
     [data, data, []],
   );
-  assert.equal((await client.wait(bus, id)).ids[0], 2 ** 62);
-  await client.history(bus);
-  assert.match(warnings.join('\n'), /^[^\n]*rounded.*bigInt: true[^\n]*$/);
+  assert.equal((await rounding.wait(bus, id)).ids[0], 2 ** 62);
+  await rounding.history(bus);
+  assert.match(warnings.join('\n'), /^[^\n]*rounded.*bigInt: false[^\n]*$/);
 }
 
-export async function dataThatLosesItsContentCausesAWarning(bus) {
+export async function dataThatWouldLoseItsContentIsRefused(bus) {
   class Money {
     #cents = 5;
     get cents() {
@@ -604,7 +607,6 @@ export async function dataThatLosesItsContentCausesAWarning(bus) {
     x = 1;
   }
   const lossy = [
-    new Error('e', { cause: 1 }),
     /a/,
     new ArrayBuffer(4),
     new Blob(['a']),
@@ -625,28 +627,37 @@ export async function dataThatLosesItsContentCausesAWarning(bus) {
     { absent: undefined },
     Object.create(null),
   ];
-  for (const data of [...lossy, ...lossy]) await client.publish(`${bus}-3`, 't', data);
+  for (const data of lossy)
+    await assert.rejects(client.publish(`${bus}-2`, 't', data), { code: 'invalid_json' });
   await client.publish(`${bus}-2`, 't', whole);
   assert.deepEqual(
     (await client.history(`${bus}-2`)).map((event) => event.data),
     [JSON.parse(JSON.stringify(whole))],
   );
-  assert.equal(
-    warnings.filter((warning) => /^the event contains .* lost/.test(warning)).length,
-    lossy.length,
-  );
   const jobs = await outcomesOf(bus, [
     ...lossy.map((value) => () => value),
-    (job) => [1, 2].forEach(() => job.progress(lossy)),
+    (job) => job.progress(lossy),
   ]);
   assert.deepEqual(
     jobs.map((job) => job.state),
-    Array(lossy.length + 1).fill('done'),
+    Array(lossy.length + 1).fill('failed'),
   );
-  assert.equal(
-    warnings.filter((warning) => /(result|progress) of job \d+ contains .* lost/.test(warning))
-      .length,
-    lossy.length + 1,
+}
+
+export async function theCauseOfAnErrorOnlyCausesAWarning(bus) {
+  const error = new Error('e', { cause: 1 });
+  for (const data of [error, error]) await client.publish(`${bus}-2`, 't', data);
+  const [job] = await outcomesOf(bus, [
+    (job) => {
+      job.progress(error);
+      job.progress(error);
+      return error;
+    },
+  ]);
+  assert.equal(job.state, 'done');
+  assert.deepEqual(
+    warnings.map((warning) => warning.match(/^the (\w+) .*"cause".* lost/)[1]),
+    ['event', 'progress', 'result'],
   );
 }
 

@@ -48,7 +48,7 @@ export async function startProxy(clientOptions = {}) {
       onward.on('error', () => response.destroy()).end(body);
       response.on('close', () => onward.destroy());
     };
-    requests.push({ path, headers, body });
+    requests.push({ method, path, headers, body });
     if (faults.length > 0) faults.shift()(response, pass);
     else pass();
   });

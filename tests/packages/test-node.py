@@ -13,8 +13,10 @@ import unittest
 
 import node_package
 import rig
+from node_leases import BlockedCase
 from node_package import SOURCE
 from support import long, needs
+from timing import stretched
 
 with open(f"{SOURCE}/README.md", encoding="utf-8") as readme:
     EXAMPLES = dict(
@@ -501,6 +503,55 @@ class Publishing(rig.Case):
             await Promise.all([refused, publisher.pipe('t', range(9))]);
             assert.match(await client.position('b'), /^9@/);"""
         self.finish(self.node(code, HEADWAY_TOKEN=self.daemon.token("producer", "publish b t")))
+
+
+@needs("node", "npm")
+@long(also_small=True)
+class Blocked(BlockedCase):
+    def command(self, *options):
+        return ["node", *options, f"{node_package.built()}/node-blocked.mjs"]
+
+    @stretched
+    def test_a_thread_extends_the_leases(self, factor):
+        self.check_leases_are_kept(self.command(), factor)
+
+    @stretched
+    def test_it_does_so_over_https(self, factor):
+        with open(self.daemon.call("GET", "/token")["tokenFile"], encoding="ascii") as file:
+            token = file.read()
+        self.check_leases_are_kept(
+            self.command(),
+            factor,
+            HEADWAY_ADDRESS=self.daemon.addresses["https"],
+            HEADWAY_TOKEN=token,
+            TEST_CA_FILE=f"{self.folder}/cert.pem",
+        )
+
+    def check_without_thread(self, replacement):
+        write(
+            preload := f"{self.folder}/preload.cjs",
+            f"""const threads = require('node:worker_threads'), {{ Worker }} = threads;
+            threads.Worker = function () {{ {replacement} }};
+            require('node:module').syncBuiltinESMExports();""",
+        )
+        worker = self.block(self.command("--require", preload), 500)
+        rig.wait_for(lambda: self.count("inFlight") == 0, "the end of the leases")
+        self.resume(worker)
+        self.assertRegex(
+            "\n".join(worker.out),
+            r"\Acannot run the thread .*no thread.*\nattempt 1\nthe event loop was blocked ",
+        )
+        self.assertEqual(sum("cannot run the thread" in line for line in worker.out), 1)
+
+    def test_a_thread_that_is_refused_causes_one_warning(self):
+        self.check_without_thread("throw new Error('no thread');")
+
+    def test_so_does_a_thread_that_fails(self):
+        self.check_without_thread(
+            """const thread = new Worker('', { eval: true, execArgv: [] });
+            process.nextTick(() => thread.emit('error', new Error('no thread')));
+            return thread;"""
+        )
 
 
 @needs("node", "npm")

@@ -1129,6 +1129,60 @@ class Workers(Case):
         )
         self.assertEqual([self.job(1).get(name) for name in ("result", "attempts")], [1, 1])
 
+    def test_a_handler_that_returns_when_it_is_told_to_stop_is_not_done(self):
+        def handle(job):
+            self.client.cancel_jobs("q", job.id)
+            if job.data == "wait":
+                job.cancelled.wait(rig.PATIENCE)
+            elif job.data == "thread":
+                with concurrent.futures.ThreadPoolExecutor() as pool:
+                    pool.submit(wait_for, job.cancelled.is_set, "the cancellation").result()
+            else:
+                wait_for(lambda: job._is_interrupted, "the cancellation")
+            return "result"
+
+        self.queue("wait", "thread", "unaware")
+        with self.assertLogs("headway"):
+            self.client.work("q", "g", handle, concurrency=3, until_empty=True)
+        self.assertEqual(
+            [self.job(n)["state"] for n in (1, 2, 3)], ["cancelled", "cancelled", "done"]
+        )
+
+    def test_nor_is_one_that_swallows_the_cancellation_of_its_task(self):
+        async def swallow():
+            try:
+                await asyncio.sleep(rig.PATIENCE)
+            except asyncio.CancelledError:
+                pass
+
+        async def handle(job):
+            self.client.cancel_jobs("q", job.id)
+            await (swallow() if job.data == "itself" else asyncio.create_task(swallow()))
+
+        self.queue("itself", "in a task")
+        with self.assertLogs("headway"):
+            asyncio.run(
+                headway.AsyncClient().work("q", "g", handle, concurrency=2, until_empty=True)
+            )
+        self.assertEqual([self.job(n)["state"] for n in (1, 2)], ["cancelled"] * 2)
+
+    def test_a_handler_may_set_cancelled_itself(self):
+        self.queue(1)
+        self.client.work(
+            "q", "g", lambda job: job.cancelled.set() or job.cancelled.is_set(), until_empty=True
+        )
+        self.assertIs(self.client.wait("q", 1), True)
+
+    def test_a_worker_keeps_from_oldest_for_a_bus_that_it_awaited(self):
+        client = self.enterContext(headway.Client(self.start_proxy().address))
+        self.client.create_bus("q", queue=True)
+        absent = 404, {}, '{"code": "session_not_found", "error": "absent"}'
+        for start in None, "oldest":
+            self.proxy.spoil("GET /bus/q ", absent)
+            with self.assertLogs("headway"):
+                client.work("q", "g", print, topics=["t"], from_=start, until_empty=True)
+        self.assertEqual([put.body.get("from") for put in self.proxy.seen("PUT")], [None, "oldest"])
+
     def test_a_worker_from_now_gets_all_events_of_a_bus_that_it_awaited(self):
         with concurrent.futures.ThreadPoolExecutor() as pool, self.assertLogs("headway") as logs:
             stop = threading.Event()

@@ -72,10 +72,11 @@ PYTHON = os.environ.get("HEADWAY_TEST_PYTHON", sys.executable)
 #     worker   It works on jobs.
 #     handler  Its worker starts the handlers, which libheadway leaves to the program.
 #     package  It is one of the packages in src/clients.
+#     asyncio  A handler that waits cannot overlook that it is told to stop.
 PACKAGE = {"calls", "worker", "handler", "package"}
 CLIENTS = {
     "blocking": ([PYTHON, f"{HERE}/driver-blocking.py"], {*PACKAGE, "python"}),
-    "asyncio": ([PYTHON, f"{HERE}/driver-asyncio.py"], {*PACKAGE, "python"}),
+    "asyncio": ([PYTHON, f"{HERE}/driver-asyncio.py"], {*PACKAGE, "python", "asyncio"}),
     "node": (node_package.Driver(), PACKAGE),
     "libheadway": ([sys.executable, f"{HERE}/driver-libheadway.py"], {"calls", "worker"}),
     "command": ([sys.executable, f"{HERE}/driver-command.py"], {"worker", "handler"}),
@@ -922,8 +923,15 @@ class Scenarios(rig.Case):
         driver.wait_error("job 1 is abandoned")
         driver.wait_error(r"driver.*(, in handle|\.mjs:\d+)")
         self.assertEqual(self.job(1)["reason"], "timeout")
+        self.check_late_return(driver)
+
+    def check_late_return(self, driver):
         driver.send("finish", id=1)
-        self.assertEqual(self.wait_job(1, "done")["result"], "late")
+        if "asyncio" in self.features:
+            driver.wait_error("job 1 is not done")
+            self.assertEqual(self.job(1)["state"], "failed")
+        else:
+            self.assertEqual(self.wait_job(1, "done")["result"], "late")
 
     @long
     @uses("handler")
@@ -955,8 +963,7 @@ class Scenarios(rig.Case):
         self.post({}, {"hang": True})
         self.wait_job(4, "done")
         self.assertEqual(driver.error(tag)["code"], "handlers_stuck")
-        driver.send("finish", id=1)
-        self.assertEqual(self.wait_job(1, "done")["result"], "late")
+        self.check_late_return(driver)
 
     @uses("python")
     def test_8_failed_jobs_leave_nothing_behind(self):

@@ -68,6 +68,13 @@ def _log_abandonment(job: Job, stack: str) -> None:
     )
 
 
+def _cancel(job: Job, task: asyncio.Task[None]) -> None:
+    """Tells a handler to stop. It gets a CancelledError, even if it never looks at `cancelled`."""
+    job.cancelled.set()
+    job.cancelled.is_seen = True
+    task.cancel()
+
+
 class Threads:
     """Runs the jobs of a worker in `concurrency` threads, and replaces a thread whose handler is
     abandoned.
@@ -167,9 +174,9 @@ class Tasks:
         for job in jobs:
             self.tasks[job] = task = self.loop.create_task(self._attempt(job))
             task.add_done_callback(functools.partial(self._forget, job))
-            job._on_cancel = functools.partial(self.loop.call_soon_threadsafe, task.cancel)
+            job._on_cancel = functools.partial(self.loop.call_soon_threadsafe, _cancel, job, task)
             if self.is_aborted or job.cancelled.is_set():
-                task.cancel()
+                _cancel(job, task)
 
     def abandon(self, job: Job) -> None:
         """Passes the abandonment on to the event loop.
@@ -319,8 +326,7 @@ class Tasks:
                 self.is_aborted = True
                 self.worker.request_stop()
                 for job, task in self.tasks.items():
-                    job.cancelled.set()
-                    task.cancel()
+                    _cancel(job, task)
                 await asyncio.shield(ended)
                 raise
             finally:
