@@ -104,6 +104,14 @@ class Connections(rig.Case):
         # idle connection.
         self.assertLessEqual(len(set(self.connections())), 3)
 
+    def test_a_worker_sends_only_the_from_that_it_was_given(self):
+        self.start_client()
+        for option in "", "from_now=True", "from_oldest=True":
+            self.call(WORK.replace("attempts=1", option) + "pass")
+        self.assertEqual(
+            [put.body.get("from") for put in self.proxy.seen("PUT")], [None, "now", "oldest"]
+        )
+
     def test_a_cut_outcome_counts_once(self):
         self.post(4)
         self.start_client()
