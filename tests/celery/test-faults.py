@@ -101,6 +101,8 @@ class Faults(FaultCase):
         wait_for(
             lambda: self.daemon.call("GET", "/bus/celery.results").get("droppedEarly"), "the count"
         )
+        self.client("add.delay(0, 0)")
+        self.use_token("publish,work celery\npublish,subscribe celery.*")
         worker = self.worker("-Psolo")
         for text in (
             '"celery" has only 16 MiB .*headway set celery --keep-bytes=512M',
@@ -109,6 +111,19 @@ class Faults(FaultCase):
             "drops results before their 600 s .*headway set celery.results --keep-bytes=384M",
         ):
             worker.wait_error(text)
+
+    def test_a_worker_raises_the_lifetime_of_results_and_never_lowers_it(self):
+        def get_lifetime():
+            return self.daemon.call("GET", "/bus/celery.results").get("keepSeconds")
+
+        self.daemon.call("PUT", "/bus/celery.results", {"storage": "durable", "keepSeconds": 600})
+        self.configure({"result_expires": 3600})
+        self.worker("-Psolo")
+        wait_for(lambda: get_lifetime() == 3600, "the longer lifetime")
+        prepare = "headway.celery._health.prepare_results(app.backend.buses, {}, None)"
+        for expires, lifetime in (60, 3600), (None, None):
+            self.client(prepare.format(expires))
+            self.assertEqual(get_lifetime(), lifetime)
 
     def test_bookkeeping_has_any_size(self):
         self.daemon.arguments.append("--set=event-max-bytes=32K")
