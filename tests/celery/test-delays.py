@@ -101,6 +101,13 @@ class Delays(DelayCase):
         self.await_group(done=2 + len(old))
         self.assertEqual((self.runs(), len(proxy.seen("celery.revoked/log"))), (["reused"], 2))
 
+    def test_the_command_terminate_is_stored_as_a_revocation(self):
+        self.client("note.apply_async(['terminated'], task_id='doomed', countdown=0.1)")
+        self.celery("control", "--timeout=0.1", "terminate", "TERM", "doomed", status=69)
+        self.worker("-Psolo")
+        self.await_group(done=1)
+        self.assertEqual((len(self.events("celery.revoked", "task.doomed")), self.runs()), (1, []))
+
     def test_a_revocation_needs_no_permission_on_the_queue(self):
         self.client("add.delay(0, 0).revoke()")
         self.use_token("publish,subscribe celery.*")

@@ -62,7 +62,7 @@ def _ensure_bus(buses: Buses) -> bool:
 
 def record(buses: Buses, method: object, arguments: Json) -> bool:
     """Stores a control command if it is a revocation, and returns whether it was stored."""
-    if method == "revoke":
+    if method in ("revoke", "terminate"):
         topics = _to_topics(arguments.get("task_id"), ())
     elif method == "revoke_by_stamped_headers":
         headers = arguments.get("headers") or {}
