@@ -185,6 +185,25 @@ class Workers(Case):
 
 
 class Control(Case):
+    def test_durable_queues_for_commands_and_events_are_transient(self):
+        """Celery has these settings since 5.6, so the client also declares such queues itself."""
+        self.configure(
+            {"control_queue_durable": True, "event_queue_durable": True, "event_queue_prefix": "ev"}
+        )
+        self.worker("-Psolo", quick=False)
+        self.assertEqual(
+            self.client(
+                """
+            channel = app.connection().channel()
+            for name in 'w.celery.pidbox', 'celeryev.monitor', f'ev.{celery.uuid()}', 'ev.tasks':
+                kombu.Queue(name, durable=True)(channel).declare()
+            show(len(app.control.ping(limit=1, timeout=20)))"""
+            ),
+            1,
+        )
+        groups = self.daemon.call("GET", "/bus/celery/groups")
+        self.assertEqual(sorted(group["name"] for group in groups), ["celery", "ev.tasks"])
+
     def test_a_broadcast_that_is_larger_than_an_event(self):
         # With a backend, Celery 5.6 would first store a state for each of these ids.
         self.worker("-Psolo", CELERY_RESULT_BACKEND="disabled")

@@ -1,14 +1,15 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Emulates the exchanges and bindings of AMQP, which headwayd does not have.
 
-A queue is *transient* if it is exclusive or is deleted with its consumer, and otherwise *lasting*.
-The publisher decides which lasting queues get a message, from the bindings that it knows. It does
-not need to know the transient queues, because each of them subscribes to its exchanges on the
-control bus.
+A queue is *transient* if it is exclusive, is deleted with its consumer, or carries Celery's commands
+or events. Any other queue is *lasting*. The publisher decides which lasting queues get a message,
+from the bindings that it knows. It does not need to know the transient queues, because each of them
+subscribes to its exchanges on the control bus.
 """
 from __future__ import annotations
 
 import collections
+import re
 from typing import Any
 
 from .._types import Error
@@ -17,6 +18,20 @@ from ._private import list_apps
 from ._urls import find_broker_options
 
 Binding = tuple[str, str]  # a routing key or pattern, and a queue
+
+
+def is_for_control(queue: str) -> bool:
+    """Returns whether `queue` is one of Celery's queues for commands, their replies or events.
+
+    With control_queue_durable or event_queue_durable, only the name tells them from task queues.
+    Task queues may begin with a custom event_queue_prefix too, so that counts only before a UUID.
+    """
+    if queue.endswith(".pidbox") or queue.startswith("celeryev."):
+        return True
+    match = re.fullmatch(r"(.+)\.[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}", queue)
+    return match is not None and any(
+        app.configured and app.conf.event_queue_prefix == match[1] for app in list_apps()
+    )
 
 
 class Routes:
