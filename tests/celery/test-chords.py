@@ -72,6 +72,26 @@ class Chords(ChordCase):
             self.client(f"show(refusal(lambda: {chain}().get(30)))"), r"^\['ValueError'.* xxx$"
         )
 
+    def test_an_unlock_task_gets_a_serializer_that_can_carry_its_callback(self):
+        """Before kombu 5.3, JSON has no bytes, so the worker then fails the first callback."""
+        self.configure({"accept_content": ["json", "msgpack"], "result_chord_retry_interval": 0.1})
+        worker = self.worker("-Pthreads", "-c4")
+        task_id = self.client(
+            "show(celery.chord([gated.s('go')], note.si(b'x'))().id)",
+            SETTINGS="{'task_serializer': 'msgpack'}",
+        )
+        wait_for(lambda: self.count_unlocks() > 2, "further looks")
+        self.touch("go")
+        worker.wait_error(f"{task_id}. succeeded|Callback error: EncodeError")
+        self.assertEqual(
+            self.client(
+                """
+            callback = celery.group(echo.s().set(serializer='msgpack') for _ in range(2))
+            show(celery.chord([add.s(1, 1)], callback)().get(30))"""
+            ),
+            [[2], [2]],
+        )
+
     def test_lost_parts_and_arguments_that_are_too_large_end_in_an_error(self):
         self.daemon.call("PUT", "/bus/celery.chords", {"storage": "durable", "keepBytes": 2 << 20})
         self.worker("-Pthreads", "-c4")
