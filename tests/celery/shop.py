@@ -55,6 +55,20 @@ if "GATED_RETRY" in os.environ:
         gated.run("retry")
 
 
+if "DEADLY_UNLOCK" in os.environ:
+
+    @signals.task_prerun.connect
+    def kill_unlock(task, **_):
+        if task.name == "celery.chord_unlock":
+            die.run("unlock")
+
+
+@app.task(acks_late=True, reject_on_worker_lost=True)
+def die(text):
+    record(text)
+    os.kill(os.getpid(), 9)
+
+
 @app.task
 def add(x, y):
     return x + y

@@ -133,6 +133,32 @@ class Workers(Case):
         self.await_group(done=1, failed=1)
         self.assertEqual(self.jobs("failed")[0]["reason"], "the worker has rejected the message")
 
+    def test_a_task_whose_process_dies_uses_the_attempts_of_its_group(self):
+        self.configure({"worker_lost_wait": 0.1})
+        self.worker(DEADLY_UNLOCK="1")
+        self.daemon.call("PUT", "/bus/celery/groups/celery", {**self.group(), "attempts": 2})
+        task, chord = self.client(
+            """
+            results = die.apply_async(['task'], link_error=note.si('errback')), celery.chord([add.s(1, 1)], total.s())()
+            show([repr(app.AsyncResult(result.id).get(60, propagate=False)) for result in results])"""
+        )
+        self.assertRegex(task, "^WorkerLostError.*SIGKILL")
+        self.assertRegex(chord, "^ChordError.*SIGKILL")
+        self.await_group(failed=2, inFlight=0)
+        self.assertEqual(sorted(self.await_runs(5)), ["errback", *["task"] * 2, *["unlock"] * 2])
+        for job in self.jobs("failed"):
+            self.assertEqual(job["attempts"], 2)
+            self.assertIn("SIGKILL", job["reason"])
+
+    def test_a_task_beyond_its_time_limit_is_not_repeated_for_ever(self):
+        """Celery 5.6 requeues such a task, and Celery 5.2 rejects it."""
+        self.configure({"task_acks_on_failure_or_timeout": False})
+        self.worker()
+        self.daemon.call("PUT", "/bus/celery/groups/celery", {**self.group(), "attempts": 1})
+        self.client("hold.apply_async(['slow'], time_limit=1)")
+        self.await_group(failed=1)
+        self.assertIn("TimeLimitExceeded", self.jobs("failed")[0]["reason"])
+
     def test_bad_events_become_dead_letters(self):
         worker = self.worker()
         self.client(

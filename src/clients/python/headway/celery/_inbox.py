@@ -35,6 +35,7 @@ class Delivery:
     job: Job | None = None
     position: str | None = None  # the position on the control bus, for a broadcast
     is_revoked: bool = False
+    nack: Json | None = None  # set if the process of the task has died
 
     def is_lost(self) -> bool:
         """Returns whether headwayd has said that the lease has ended or the job is cancelled."""

@@ -132,6 +132,14 @@ class Jobs:
         assert delivery.job is not None
         self.leases.settle(delivery.job, nack)
 
+    def find_attempts(self) -> int:
+        """Returns how many attempts the group allows, or in an outage the last known number."""
+        with contextlib.suppress(Error):
+            self.buses.verify_group(self.group.queue)
+        group = self.buses.groups[self.group.queue].description
+        assert group is not None
+        return int(group["attempts"])
+
     def request_stop(self) -> None:
         """Stops taking jobs, without waiting.
 
