@@ -751,6 +751,7 @@ def workers(run, client):
             "patterns": [["c"], [], *BAD_PATTERNS],
             "types": [["kind"], [], ["a b"]],
             "from_now": [True],
+            "from_oldest": [True],
             "by": ["topic", "", "other"],
             "ordered": [True],
             "attempts": [1000, 1001],

@@ -10,6 +10,7 @@
 #include "base/operations.h"
 #include "base/zone.h"
 #include "cli/dbus.h"
+#include "cli/jobs/confirm.h"
 #include "cli/jobs/group-options.h"
 #include "cli/jobs/run/disk.h"
 #include "cli/jobs/run/resume.h"
@@ -33,6 +34,7 @@ typedef struct
   const char *group;
   GArray *ids; /* of guint64, each once; empty for all */
   gboolean json;
+  gboolean yes;
   char **words; /* owned */
   HwCliGroupOptions options;
 } Request;
@@ -278,7 +280,7 @@ count_unfinished (GVariant *group)
 }
 
 guint64
-hw_cli_groups_count_unfinished (GVariant *groups)
+hw_cli_groups_count_unfinished (GVariant *groups, const char *name)
 {
   guint64 n_jobs = 0;
 
@@ -286,7 +288,8 @@ hw_cli_groups_count_unfinished (GVariant *groups)
     {
       g_autoptr (GVariant) group = g_variant_get_child_value (groups, i);
 
-      n_jobs += count_unfinished (group);
+      if (name == NULL || hw_cli_dbus_has_text (group, "name", name))
+        n_jobs += count_unfinished (group);
     }
   return n_jobs;
 }
@@ -698,7 +701,9 @@ run (HwCli *cli, gpointer user_data)
   if (g_str_equal (action, "list") && n_words <= 2)
     return list_groups (request);
   if (g_str_equal (action, "delete") && n_words == 3)
-    return delete_group (request);
+    return request->yes || hw_cli_confirm_deletion (request->client, request->bus, request->group)
+             ? delete_group (request)
+             : HW_CLI_EXIT_FAILED;
   if (!g_strv_contains (with_ids, action) || n_words < 3)
     {
       hw_cli_say (_ ("usage: headway %s [OPTION...] %s"), "group", WORDS);
@@ -729,6 +734,8 @@ hw_cli_group (HwCli *cli, char **argv)
   };
   const GOptionEntry entries[] = {
     { "json", 0, 0, G_OPTION_ARG_NONE, &request.json, N_ ("Print JSON") },
+    { "yes", 0, 0, G_OPTION_ARG_NONE, &request.yes,
+      N_ ("Do not ask before deleting unfinished jobs") },
     { NULL },
   };
   g_autofree GOptionEntry *all = hw_cli_group_options_add_entries (&request.options, entries, TRUE);
