@@ -113,7 +113,7 @@ SCENARIOS = {
         "told\ntold\n",
     ),
     "a slow pipe that is not passed on": Scenario(
-        "{ await test -e ended; } | $ONE touch ended; said --stdin", "`--stdin`", "told\n"
+        "$ONE true < <(await test -e ended); touch ended; said --stdin", "`--stdin`", "told\n"
     ),
     "a loop that reads from a pipe": Scenario(
         "seq 2 | while read -r n; do $LATER true > id; done; said --stdin"

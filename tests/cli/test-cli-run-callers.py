@@ -61,22 +61,31 @@ class CallerCase(RunCase):
 
 
 class Input(CallerCase):
-    def test_dropped_input_gets_one_warning(self):
+    def test_input_that_would_be_dropped_is_refused_before_anything_changes(self):
+        self.headway("run", "--wait", "true")
         for script in (
-            "echo a | headway run --wait true",
+            "echo a | headway run --wait --queue=new true",
             "echo a | headway run --again=1",
-            "headway run true <<< a; :",
-            "{ headway run --wait true; :; } <<< a",
+            "headway run true <<< a",
+            "echo a > file; headway run true < file",
         ):
-            self.assertEqual(self.shell(script).count("--stdin"), 1, script)
+            self.assertRegex(
+                self.shell(f"{script} || echo $?"), r"\A[^\n]*--stdin.*\n2\n\Z", script
+            )
+        self.assertEqual(len(self.jobs("run", "--all")), 1)
+        self.headway("info", "new", status=1)
+
+    def test_a_pipe_of_the_parent_only_gets_a_warning(self):
+        self.assertEqual(self.shell("{ headway run --wait true; :; } <<< a").count("--stdin"), 1)
 
     def test_a_wrapper_does_not_count_as_the_parent(self):
         call = "timeout 600 timeout 500 headway run"
         slow = "until [ -e ended ]; do sleep 0.02; done"
-        self.assertIn("--stdin", self.shell(f"{slow} | {call} --wait touch ended"))
+        said = self.shell(f"{call} --wait true < <({slow}) || echo $?; touch ended")
+        self.assertRegex(said, r"--stdin.*\n2\n\Z")
         self.assertNotIn("--stdin", self.shell(f"seq 2 | while read n; do {call} true; done"))
 
-    def test_an_empty_pipe_of_the_parent_or_without_a_writer_gets_none(self):
+    def test_an_empty_pipe_of_the_parent_or_without_a_writer_is_accepted(self):
         reader, writer = os.pipe()
         self.addCleanup(os.close, reader)
         # This process holds the other end, as sshd does.
@@ -84,17 +93,30 @@ class Input(CallerCase):
             self.assertEqual(self.shell("exec headway run --wait true", stdin=reader), "")
         self.assertEqual(self.shell("exec headway run --wait true", stdin=reader), "")
 
-    def test_an_argument_that_names_a_descriptor_above_2_gets_a_warning(self):
+    def test_an_argument_that_names_a_descriptor_above_2_is_refused(self):
         for word in "/dev/fd/3", "--file=/dev/fd/63", "-f/proc/self/fd/11":
-            self.queue("true", word)
+            self.headway("run", "true", word, status=2)
             self.assertIn(word, self.errors)
-        self.detach("true", "/dev/fd/20")
+        self.headway("run", "--each", "true", "/dev/fd/20", stdin=b"a\n", status=2)
         self.assertIn("/dev/fd/20", self.errors)
         self.queue("true", "/dev/fd/0", "/dev/fd/2", "root/dev/fd/3", "exec 3< a; cat /dev/fd/3")
         self.assertEqual(self.errors, "")
 
 
 class Signals(CallerCase):
+    def test_a_command_that_exits_with_0_after_sigterm_is_not_done(self):
+        script = 'trap "exit 0" TERM; echo up >> starts; while :; do sleep 0.02; done'
+        cancelled, interrupted = (self.queue("sh", "-c", script) for _ in range(2))
+        self.await_starts(1)
+        self.headway("cancel", cancelled)
+        self.await_starts(2)
+        self.signal_workers(signal.SIGTERM)
+        self.headway("wait", cancelled, interrupted, status=1)
+        self.assertEqual(
+            [job["state"] for job in self.jobs("run", cancelled, interrupted)],
+            ["cancelled", "failed"],
+        )
+
     def test_other_cancellations_send_sigterm_also_after_an_earlier_ctrl_c(self):
         topic = self.interrupt_batch("a")
         continued = self.start("run", f"--continue={topic}")

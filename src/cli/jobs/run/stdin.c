@@ -83,13 +83,6 @@ hw_run_stdin_share (const char *record, const char *earlier, GError **error)
          hw_run_sync_folder (record, error);
 }
 
-static void
-warn (void)
-{
-  hw_cli_say (_ ("the command does not get the data on standard input; pass it on with --stdin, or "
-                 "redirect the input from /dev/null"));
-}
-
 static gboolean
 is_pipe_with_data (const struct stat *input)
 {
@@ -206,14 +199,15 @@ is_meant_for_call (const struct stat *input)
 }
 
 gboolean
-hw_run_stdin_warn_at_call (void)
+hw_run_stdin_check_unused (GError **error)
 {
   struct stat input;
 
   if (fstat (STDIN_FILENO, &input) < 0 || !is_meant_for_call (&input))
-    return FALSE;
-  warn ();
-  return TRUE;
+    return TRUE;
+  return hw_cli_refuse (error,
+                        _ ("nothing was queued: the command would not get the data on standard "
+                           "input; pass it on with --stdin, or redirect the input from /dev/null"));
 }
 
 void
@@ -222,5 +216,7 @@ hw_run_stdin_warn_at_end (void)
   struct stat input;
 
   if (fstat (STDIN_FILENO, &input) == 0 && is_pipe_with_data (&input))
-    warn ();
+    hw_cli_say (
+      _ ("the command does not get the data on standard input; pass it on with --stdin, or "
+         "redirect the input from /dev/null"));
 }
