@@ -18,7 +18,7 @@ import subprocess
 import termios
 import time
 
-from cli_case import HEADWAY, PATIENCE, Case, main
+from cli_case import HEADWAY, PATIENCE, Case, Program, main
 from support import IS_SHORT, long
 
 ROOT = pathlib.Path(__file__).parent.parent.parent
@@ -106,7 +106,7 @@ class Jobs(JobCase):
         self.assertAlmostEqual(job["finishedAt"] / 1000, time.time(), delta=600)
         self.run_headway("wait", "b", "1", "2")
         self.run_headway("wait", "b", "1", "3", status=1)
-        self.run_headway("wait", "b")
+        self.run_headway("wait", "b", status=1)
         self.assertIn("no such job", self.run_headway("wait", "b", "99", status=1)[1])
 
     def test_selectors(self):
@@ -124,7 +124,7 @@ class Jobs(JobCase):
         self.assertEqual(
             self.run_headway("cancel", "b", "1", "4", "--json", status=1)[0], '{"count":1}\n'
         )
-        self.run_headway("work", "b", "g", "--until-empty", "--attempts=1", "--", "false")
+        self.run_headway("work", "b", "g", "--until-empty", "--attempts=1", "--", "false", status=1)
         self.assertEqual(self.run_headway("retry", "b", "2")[0], "1\n")
         self.assertEqual(
             [job["state"] for job in self.jobs("1", "2", "3")], ["cancelled", "waiting", "failed"]
@@ -139,7 +139,7 @@ class Jobs(JobCase):
     def test_progress_and_cancelling_a_running_job(self):
         self.queue(2)
         worker = self.work(
-            'trap "echo term; exit 1" TERM; [ $HEADWAY_ID = 1 ] && echo 40 >&3 || echo "a b" >&3; '
+            'trap "echo term; exit 0" TERM; [ $HEADWAY_ID = 1 ] && echo 40 >&3 || echo "a b" >&3; '
             + HOLD,
             "--parallel=2",
         )
@@ -261,7 +261,7 @@ class JobsOverHttp(Jobs):
 class Commands(JobCase):
     def test_the_table_has_running_jobs_first_and_fits(self):
         self.queue(1)
-        self.run_headway("work", "b", "g", "--until-empty", "--attempts=1", "--", "false")
+        self.run_headway("work", "b", "g", "--until-empty", "--attempts=1", "--", "false", status=1)
         self.publish(30)
         self.work(HOLD).wait_lines(1)
         lines = self.run_headway("jobs", "b")[0].splitlines()
@@ -291,7 +291,15 @@ class Commands(JobCase):
         self.run_headway("group", "create", "b", "g")
         self.run_headway("pub", "b", "t" * 100, "--string", "界" * 150)
         self.run_headway(
-            "work", "b", "g", "--until-empty", "--", "sh", "-c", f"echo {'r' * 300} >&2; exit 65"
+            "work",
+            "b",
+            "g",
+            "--until-empty",
+            "--",
+            "sh",
+            "-c",
+            f"echo {'r' * 300} >&2; exit 65",
+            status=1,
         )
         self.assertRegex(self.run_headway("jobs", "b")[0], "t{100}  界{150}  r{300}\n")
         for columns, shown in (200, 24), (80, 5):
@@ -316,6 +324,7 @@ class Commands(JobCase):
             "-c",
             r"""case $HEADWAY_ID in
             1) node -e 'throw new Error("gone")';; 2) printf '10%%\r\033[31mbroken\033[0m\n' >&2; false;; 3) exit 7;; esac""",
+            status=1,
         )
         self.assertEqual(
             [
@@ -328,7 +337,15 @@ class Commands(JobCase):
     def test_finished_and_newest_jobs(self):
         self.queue(3)
         self.run_headway(
-            "work", "b", "g", "--until-empty", "--", "sh", "-c", "[ $HEADWAY_ID != 2 ] || exit 65"
+            "work",
+            "b",
+            "g",
+            "--until-empty",
+            "--",
+            "sh",
+            "-c",
+            "[ $HEADWAY_ID != 2 ] || exit 65",
+            status=1,
         )
         self.publish(9000)
         self.run_headway("cancel", "b", "9002")
@@ -461,20 +478,34 @@ class Commands(JobCase):
         shown += self.run_headway("jobs", "b")[0] + self.run_headway("jobs", "b", "1", "2")[0]
         self.assertEqual((shown.count(r"\u001b[3"), shown.count("\033")), (5, 0))
 
-    def test_a_long_output_keeps_its_end(self):
-        worker = self.work(r'yes "ä\"" | head -n 50000; echo end', "--keep-output")
-        output = self.run_headway("pub", "b", "t", "1", "--wait")[0]
-        self.assertTrue(('ä"\n' * 50000 + "end\n").endswith(output))
-        self.assertIn(
-            len(json.dumps(output[:-1], ensure_ascii=False).encode()), range(65500, 65537)
+    def test_output_that_would_be_cut_or_altered_fails_its_job(self):
+        # The worker passes the output on, and Program reads only UTF-8.
+        command = self.command("work", "b", "g", "--keep-output", "--arg", "--", "sh", "-c")
+        self.programs.append(
+            Program(["sh", "-c", 'exec "$@" > /dev/null', "sh", *command], self.env)
         )
-        worker.wait_error("output of job 1 is too long")
+        for script, cause in (
+            ("printf '%65535s\\n' x", "too long"),
+            ("yes '\"' | head -n 20000", "too long"),
+            ("seq 50000", "too long"),
+            # The end that is kept starts at a whole character, so it is short and valid here.
+            ("head -c 70000 /dev/zero | tr '\\0' '\\200'; echo end", "too long"),
+            ("printf 'J\\366rg'", "not UTF-8"),
+            ("printf 'a\\0b'", "NUL"),
+        ):
+            with self.subTest(script):
+                output, said = self.run_headway(
+                    "pub", "b", "t", "--string", "--wait", stdin=script, status=1
+                )
+                self.assertEqual(output, "")
+                self.assertIn(cause, said)
+        self.assertEqual(
+            [(job["state"], job["attempts"]) for job in self.jobs()], [("failed", 1)] * 6
+        )
 
-    def test_only_an_output_that_is_cut_gets_a_warning(self):
-        worker = self.work('printf "%$(cat)s\\n" x', "--keep-output")
-        self.run_headway("pub", "b", "t", "--json-lines", "--wait", stdin="65534\n65535\n")
-        worker.wait_error("output of job 2 is too long")
-        self.assertEqual(len(worker.err), 1)
+    def test_the_longest_output_is_kept_whole(self):
+        self.work('printf "%65532s\\n" x | sed s/^/ä/', "--keep-output")
+        self.assertEqual(self.run_headway("pub", "b", "t", "1", "--wait")[0], f"ä{'x':>65532}\n")
 
     def test_the_note_of_a_failed_job_is_its_error(self):
         self.queue(3)
@@ -565,7 +596,7 @@ class Commands(JobCase):
     def test_wait_tells_unmatched_events_from_lost_ones(self):
         unmatched = 'headway: no group of bus "b" has had a job for its events; check the patterns and --from'
         strays = 'headway: no group of bus "b" has taken the waiting events of these topics, so they have not run: other'
-        some = 0, f"{strays}\nheadway: the exit status is 0 all the same; with --strict it is 1"
+        some = 1, strays
         none = 1, f"{strays}, t\n{unmatched}"
         for storage in "--queue", "--storage=memory":
             for option, outcome in ("t", some), ("typo", none), ("--from=now", none):
@@ -576,7 +607,9 @@ class Commands(JobCase):
                     try:
                         self.assertEqual(self.wait_for_first_worker(option), outcome)
                         self.assertEqual(
-                            self.run_headway("wait", "b")[1].split("\n")[0],
+                            self.run_headway("wait", "b", status=int(outcome is none))[1].split(
+                                "\n"
+                            )[0],
                             "" if outcome is some else unmatched,
                         )
                     finally:
@@ -619,7 +652,14 @@ class Commands(JobCase):
                     lambda: self.run_headway("jobs", "photos", "--state=waiting", "--json")[0]
                 )
                 self.run_headway(
-                    "work", "photos", "g", "--until-empty", "--attempts=1", "--", command
+                    "work",
+                    "photos",
+                    "g",
+                    "--until-empty",
+                    "--attempts=1",
+                    "--",
+                    command,
+                    status=int(is_kept),
                 )
                 shell.communicate(timeout=PATIENCE)
             self.assertEqual(originals.exists(), is_kept)
@@ -647,18 +687,20 @@ class Commands(JobCase):
             read_until("no worker has come")
             self.run_headway("work", "fresh", "g", "--until-empty", "--", "true")
 
-    def test_status_0_mentions_failed_jobs(self):
+    def test_failed_jobs_are_counted(self):
         self.queue(2)
         self.assertIn(
             "2 jobs have failed",
-            self.run_headway("work", "b", "g", "--until-empty", "--", "sh", "-c", "exit 65")[1],
+            self.run_headway(
+                "work", "b", "g", "--until-empty", "--", "sh", "-c", "exit 65", status=1
+            )[1],
         )
-        self.assertIn("2 jobs have failed", self.run_headway("wait", "b")[1])
+        self.assertIn("2 jobs have failed", self.run_headway("wait", "b", status=1)[1])
         self.assertIn("\nheadway_jobs_failed_total 2\n", self.run_headway("metrics")[0])
 
     def test_a_replaced_dead_letter_is_not_retried(self):
         self.queue(1, "--newest-only")
-        self.run_headway("work", "b", "g", "--until-empty", "--", "sh", "-c", "exit 65")
+        self.run_headway("work", "b", "g", "--until-empty", "--", "sh", "-c", "exit 65", status=1)
         self.publish(1)
         self.assertIn("--newest-only", self.run_headway("retry", "b", "1", status=1)[1])
         self.assertIn(
@@ -695,6 +737,11 @@ class Commands(JobCase):
     def test_a_timeout_of_the_group_stops_the_command(self):
         self.queue(1, "--timeout=100ms", "--attempts=1")
         self.work(HOLD).wait_error("job 1 was stopped")
+
+    def test_a_command_that_exits_with_0_after_the_timeout_is_not_done(self):
+        self.queue(1, "--timeout=100ms", "--attempts=1")
+        worker = self.work('trap "exit 0" TERM; ' + HOLD, "--until-empty")
+        self.assertEqual((worker.wait_exit(), self.jobs("1")[0]["state"]), (1, "failed"))
 
     def test_a_command_that_ignores_sigterm_is_killed(self):
         self.queue(1)

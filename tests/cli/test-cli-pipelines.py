@@ -140,7 +140,7 @@ class IgnoredSigchld(PipelineCase):
         self.headway("pub", "q", "t", "1")
         options = "--attempts=1", "--until-empty"
         worker = self.start_ignoring("work", "q", "g", *options, "--", "sh", "-c", "exit 3")
-        self.assertEqual(worker.wait_exit(), 0)
+        self.assertEqual(worker.wait_exit(), 1)
         self.assertIn("status 3", self.job("1", "q")["reason"])
 
     def test_handle_denies_the_event(self):

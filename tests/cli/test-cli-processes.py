@@ -120,6 +120,14 @@ class Signals(ProcessCase):
             (worker.wait_exit(), self.counts()), (0, {"done": 1, "failed": 1, "waiting": 2})
         )
 
+    def test_a_job_that_exits_with_0_after_the_stop_timeout_is_released(self):
+        worker = self.work(
+            f'trap "exit 0" TERM; echo started; {UNTIL_GO}', "--stop-timeout=0", "--attempts=1"
+        )
+        worker.wait_lines(1)
+        worker.process.terminate()
+        self.assertEqual((worker.wait_exit(), self.counts()), (1, {"waiting": 1}))
+
     def test_a_stopped_job_is_released_after_its_programs_have_finished(self):
         worker = self.work(
             f"""echo $$; sh -c 'trap "" TERM; echo $$; {UNTIL_GO}; echo finished'; true""",
@@ -165,7 +173,7 @@ class Session(ProcessCase):
             "--ordered",
             "--until-empty",
         )
-        self.assertEqual(worker.wait_exit(), 0)
+        self.assertEqual(worker.wait_exit(), 1)
         self.assertEqual([pid for pid in worker.out if pid == "overlap" or is_alive(pid)], [])
 
     def test_the_death_of_the_worker_ends_every_process_group(self):
@@ -518,9 +526,9 @@ class Shutdown(ProcessCase):
         self.assertEqual(self.stop_worker(["0", "1", "65"]).wait_exit(), 1)
         self.assertEqual(self.counts(), {"waiting": 2, "failed": 1})
 
-    def test_with_a_stop_timeout_the_status_0_means_done(self):
+    def test_a_longer_stop_timeout_changes_nothing(self):
         self.assertEqual(self.stop_worker(["0", "1", "65"], "--stop-timeout=1h").wait_exit(), 1)
-        self.assertEqual(self.counts(), {"done": 1, "waiting": 1, "failed": 1})
+        self.assertEqual(self.counts(), {"waiting": 2, "failed": 1})
 
     def test_another_stop_lets_the_job_finish(self):
         worker = self.stop_worker(["1"], manager="running")
@@ -534,7 +542,7 @@ class Terminal(ProcessCase):
         self.addCleanup(os.close, master)
         self.addCleanup(os.close, slave)
         self.run_headway("pub", "jobs", "t", "1")
-        subprocess.run(
+        return subprocess.run(
             self.command(
                 "work", "jobs", "g", "--attempts=1", "--until-empty", "--", "sh", "-c", script
             ),
@@ -544,16 +552,16 @@ class Terminal(ProcessCase):
             stderr=slave,
             start_new_session=True,
             timeout=PATIENCE,
-            check=True,
+            check=False,
             preexec_fn=lambda: fcntl.ioctl(0, termios.TIOCSCTTY, 0),
-        )
+        ).returncode
 
     def test_a_question_fails_with_its_cause(self):
-        self.run_in_terminal("read -r word < /dev/tty")
+        self.assertEqual(self.run_in_terminal("read -r word < /dev/tty"), 1)
         self.assertIn("/dev/tty", self.run_headway("group", "failed", "jobs", "g")[0])
 
     def test_setting_modes_does_not_stop_the_command(self):
-        self.run_in_terminal("stty -echo <&1")
+        self.assertEqual(self.run_in_terminal("stty -echo <&1"), 0)
         self.assertEqual(self.counts(), {"done": 1})
 
     def open_terminal(self, *arguments):

@@ -179,7 +179,7 @@ class Batches(RunCase):
         cut.process.kill()
         cut.process.wait()
         self.let_go()
-        self.headway("wait", "batch", "--strict", status=1)
+        self.headway("wait", "batch", status=1)
         self.assertEqual(
             [job["reason"] for job in self.jobs("batch")],
             ["the input of the batch was cut off after item 1"],

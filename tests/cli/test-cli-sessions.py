@@ -87,7 +87,7 @@ class Sessions(RunCase):
         self.let_go()
         self.log_in("session")
         self.headway("pub", "jobs", "a", "2")
-        self.headway("wait", "jobs", "--strict")
+        self.headway("wait", "jobs")
         self.assertEqual(self.starts(), ["1", "2"])
 
     def test_a_unit_that_is_older_than_headwayd_keeps_its_job(self):
@@ -100,7 +100,7 @@ class Sessions(RunCase):
         self.log_in("session")
         self.assertEqual([job["state"] for job in self.jobs("jobs")], ["running"] * 2)
         self.let_go()
-        self.headway("wait", "jobs", "--strict")
+        self.headway("wait", "jobs")
         self.assertEqual(self.starts(), ["1", "2"])
 
     def check_exit(self, *options):

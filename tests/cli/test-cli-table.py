@@ -153,7 +153,9 @@ class Jobs(TableCase):
             ),
             {"topic": "odd", "data": 0},
         )
-        self.headway("work", "q", "celery", *WORK, "echo 'TypeError: fetch failed' >&2; false")
+        self.headway(
+            "work", "q", "celery", *WORK, "echo 'TypeError: fetch failed' >&2; false", status=1
+        )
         rows = [row for row in self.table(columns=50)]
         self.assertEqual(
             [name for name in rows[0] if name != "AGE"], ["ID", "STATE", "TOPIC", "DATA"]
@@ -171,13 +173,13 @@ class Jobs(TableCase):
     def test_waiting_jobs_do_not_push_off_the_failed_and_of_those_the_newest_show(self):
         self.headway("group", "create", "q", "g")
         self.publish("q", *({"topic": "t", "data": number} for number in range(30)))
-        self.headway("work", "q", "g", *WORK, "false")
+        self.headway("work", "q", "g", *WORK, "false", status=1)
         self.headway("retry", "q", "1-27")
         self.assertEqual(
             [row[:2] for row in self.table("q")[1:5]],
             [["28", "failed"], ["29", "failed"], ["30", "failed"], ["1", "waiting"]],
         )
-        self.headway("work", "q", "g", *WORK, "false")
+        self.headway("work", "q", "g", *WORK, "false", status=1)
         self.assertEqual(
             [row[0] for row in self.table("q", rows=15)[1:6]], ["26", "27", "28", "29", "30"]
         )
@@ -249,7 +251,7 @@ class OlderDaemon(TableCase):
     def test_the_newest_jobs_are_found_without_its_help(self):
         self.headway("group", "create", "q", "g")
         self.publish("q", *({"topic": "t", "data": number} for number in range(8)))
-        self.headway("work", "q", "g", *WORK, "false")
+        self.headway("work", "q", "g", *WORK, "false", status=1)
         self.assertEqual([row[0] for row in self.table("q", rows=14)[1:5]], ["5", "6", "7", "8"])
         self.assertEqual([job["id"] for job in self.jobs("q", "--last=2")], [7, 8])
 

@@ -8,8 +8,6 @@ import signal
 from cli_case import Case, main
 from support import long
 
-HINT = "with --strict it is 1"
-
 
 class Wait(Case):
     def setUp(self):
@@ -27,69 +25,128 @@ class Wait(Case):
 
     def test_it_names_the_topics_that_the_first_group_does_not_take(self):
         self.publish("mail", *["export"] * 1500, "backup")
-        plain, strict = self.start_waiting(), self.start_waiting("--strict")
+        waiter = self.start_waiting()
         self.run_headway("work", "q", "mail", "mail", "--until-empty", "--", "true")
-        self.assertEqual((plain.wait_exit(), strict.wait_exit()), (0, 1))
-        self.assertRegex("\n".join(plain.err), rf"have not run: backup, export\n.*{HINT}$")
-        self.assertRegex(strict.err[-1], "have not run: backup, export$")
+        self.assertEqual(waiter.wait_exit(), 1)
+        self.assertRegex(waiter.err[-1], "have not run: backup, export$")
 
     def test_it_names_an_event_that_came_just_before_the_first_group(self):
         self.publish("mail")
-        strict = self.start_waiting("--strict")
-        os.kill(strict.process.pid, signal.SIGSTOP)
+        waiter = self.start_waiting()
+        os.kill(waiter.process.pid, signal.SIGSTOP)
         self.publish("export")
         self.run_headway("work", "q", "mail", "mail", "--until-empty", "--", "true")
-        os.kill(strict.process.pid, signal.SIGCONT)
-        self.assertEqual(strict.wait_exit(), 1)
-        self.assertRegex(strict.err[-1], "have not run: export$")
+        os.kill(waiter.process.pid, signal.SIGCONT)
+        self.assertEqual(waiter.wait_exit(), 1)
+        self.assertRegex(waiter.err[-1], "have not run: export$")
 
     def test_it_names_an_event_that_has_left_the_bus(self):
         self.run_headway("set", "q", "--storage=memory", "--when-full=drop", "--ring-size=10")
         self.publish("export", "mail")
-        strict = self.start_waiting("--strict")
-        os.kill(strict.process.pid, signal.SIGSTOP)
+        waiter = self.start_waiting()
+        os.kill(waiter.process.pid, signal.SIGSTOP)
         self.run_headway("group", "create", "q", "mail", "mail")
         for _ in range(2):
             self.publish(*["mail"] * 8)
             self.run_headway("work", "q", "mail", "--until-empty", "--", "true")
-        os.kill(strict.process.pid, signal.SIGCONT)
-        self.assertEqual(strict.wait_exit(), 1)
-        self.assertIn("have not run: export\n", "\n".join(strict.err) + "\n")
+        os.kill(waiter.process.pid, signal.SIGCONT)
+        self.assertEqual(waiter.wait_exit(), 1)
+        self.assertIn("have not run: export\n", "\n".join(waiter.err) + "\n")
 
     def test_it_says_nothing_more_if_all_events_have_run(self):
         self.publish("mail", "export")
-        strict = self.start_waiting("--strict")
+        waiter = self.start_waiting()
         self.run_headway("work", "q", "g", "--until-empty", "--", "true")
-        self.assertEqual((strict.wait_exit(), len(strict.err)), (0, 1))
+        self.assertEqual((waiter.wait_exit(), len(waiter.err)), (0, 1))
 
-    def test_strict_fails_until_the_failed_jobs_are_dealt_with(self):
+    def test_it_fails_until_the_failed_jobs_are_dealt_with(self):
         self.publish("good", "bad")
-        self.run_headway(
-            "work", "q", "g", "--until-empty", "--", "sh", "-c", "[ $HEADWAY_ID = 1 ] || exit 65"
+        drain = (
+            "work",
+            "q",
+            "g",
+            "--until-empty",
+            "--",
+            "sh",
+            "-c",
+            "[ $HEADWAY_ID = 1 ] || exit 65",
         )
-        self.assertRegex(self.run_headway("wait", "q")[1], rf"1 job has failed.*\n.*{HINT}\n$")
-        self.assertEqual(self.run_headway("wait", "q", "1")[1], "")
-        for ids in [], ["1"]:
-            self.assertIn(
-                "1 job has failed", self.run_headway("wait", "q", *ids, "--strict", status=1)[1]
-            )
+        for command in (
+            drain,
+            drain,
+            ("wait", "q"),
+            ("wait", "q", "--group=g"),
+            ("wait", "q", "--strict"),
+        ):
+            self.assertIn("1 job has failed", self.run_headway(*command, status=1)[1])
+        self.run_headway("work", "q", "other", "--until-empty", "--", "true")
+        for options in ["1"], ["1", "--strict"], ["--group=other"]:
+            self.assertEqual(self.run_headway("wait", "q", *options)[1], "")
         self.run_headway("group", "discard", "q", "g")
-        self.assertEqual(self.run_headway("wait", "q", "--strict")[1], "")
+        for command in drain, ("wait", "q"):
+            self.assertEqual(self.run_headway(*command)[1], "")
         self.assertRegex(
             self.run_headway("group", "list", "q")[0], r"(?m)^g +0 +0 +0 +1 +0 +0 +- +1 discarded$"
         )
 
-    def test_strict_counts_an_earlier_failure_of_a_command(self):
+    def test_it_counts_an_earlier_failure_of_a_command(self):
         self.env["XDG_STATE_HOME"] = self.folder
         self.run_headway("run", "--wait", "--", "false", status=1)
-        self.assertIn(HINT, self.run_headway("wait", "run")[1])
-        self.assertIn("1 job has failed", self.run_headway("wait", "run", "--strict", status=1)[1])
+        self.assertIn("1 job has failed", self.run_headway("wait", "run", status=1)[1])
+
+    def test_a_token_that_only_works_learns_of_failed_jobs(self):
+        self.run_headway("group", "create", "q", "g", "t")
+        token = self.run_headway("token", "create", "worker", "work", "q", "t", plain=True)[0]
+        for status, script in (0, "true"), (1, "exit 65"):
+            self.publish("t")
+            self.env["HEADWAY_TOKEN"] = token.strip()
+            said = self.run_headway(
+                f"--http={self.tcp_url}",
+                "work",
+                "q",
+                "g",
+                "--until-empty",
+                "--",
+                "sh",
+                "-c",
+                script,
+                plain=True,
+                status=status,
+            )[1]
+            del self.env["HEADWAY_TOKEN"]
+        self.assertIn("1 job has failed", said)
+
+    def test_closing_the_bus_does_not_fail_a_drain(self):
+        self.publish("t")
+        self.run_headway("group", "create", "q", "g", "--retry-delay=1h")
+        worker = self.start("work", "q", "g", "--until-empty", "--", "false")
+        self.wait(lambda: self.run_headway("jobs", "q", "--state=retrying", "--json")[0])
+        self.run_headway("close", "q")
+        self.assertEqual(worker.wait_exit(), 0)
+
+    def test_pub_fails_for_a_result_that_is_no_longer_kept(self):
+        self.run_headway("set", "q", "--keep-bytes=1M")
+        self.start("work", "q", "g", "--keep-output", "--", "printf", "%65000s", "x")
+        output, said = self.run_headway(
+            "pub", "q", "t", "--lines", "--wait", stdin="x\n" * 10, status=1
+        )
+        self.assertIn("job 1 is done, but its result is no longer kept", said)
+        self.assertEqual(output.count("x") + said.count("no longer kept"), 10)
+        self.run_headway("wait", "q", "1-10")
 
     def test_it_takes_the_range_that_pub_prints(self):
         self.publish("bad")
         ids = self.publish("good", "good").split()[0]
         self.run_headway(
-            "work", "q", "g", "--until-empty", "--", "sh", "-c", "[ $HEADWAY_ID != 1 ] || exit 65"
+            "work",
+            "q",
+            "g",
+            "--until-empty",
+            "--",
+            "sh",
+            "-c",
+            "[ $HEADWAY_ID != 1 ] || exit 65",
+            status=1,
         )
         self.assertEqual((ids, self.run_headway("wait", "q", ids, "3-3")), ("2-3", ("", "")))
         self.assertEqual(self.run_headway("wait", "q", "2-3 2\n3"), ("", ""))

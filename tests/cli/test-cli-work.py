@@ -82,7 +82,7 @@ class Work(Case):
         script = 'read n; printf "first\\nno $n\\n\\n" >&2; case $n in 1) exit 65;; 2) exit 3;; 3) kill $$;; esac; [ $HEADWAY_ATTEMPT = 2 ]'
         self.assertIn(
             "job 2 failed in attempt 3",
-            self.drain("--attempts=3", "--retry-delay=5ms", script=script)[1],
+            self.drain("--attempts=3", "--retry-delay=5ms", script=script, status=1)[1],
         )
         self.assertEqual(
             [(job["event"]["id"], job["attempts"], job["reason"]) for job in self.failed()],
@@ -119,6 +119,7 @@ class Work(Case):
                 "sh",
                 "-c",
                 f"({script}) | cat; exit 65",
+                status=1,
             )
             return self.failed()[-1]["reason"].removeprefix("the command exited with status 65: ")
 
@@ -141,7 +142,8 @@ class Work(Case):
         self.drain("--attempts=2", "--retry-delay=1ms")
         self.publish(3)
         err = self.drain(
-            script="read n; case $n in 1) exit 65;; 2) exit 3;; esac; [ $HEADWAY_ATTEMPT = 2 ]"
+            script="read n; case $n in 1) exit 65;; 2) exit 3;; esac; [ $HEADWAY_ATTEMPT = 2 ]",
+            status=1,
         )[1]
         self.assertEqual(
             sorted(line for line in err.splitlines() if "for good" in line),
@@ -194,7 +196,7 @@ class Work(Case):
 
     def test_timeout_of_a_command_that_does_not_read_its_input(self):
         self.run_headway("pub", "jobs", "t", "--string", stdin="x" * 500000)
-        self.drain("--timeout=100ms", "--attempts=1", script="sleep 1000")
+        self.drain("--timeout=100ms", "--attempts=1", script="sleep 1000", status=1)
         self.assertIn("longer than 100 ms", self.failed()[0]["reason"])
 
     def test_first_signal_lets_jobs_finish(self):

@@ -40,13 +40,13 @@ class Jobs(ShellCase):
         shell = self.start_recipe(blocks("docs/jobs.md", "Reports")[0], "reports", "notify")
         self.script("resize.sh", 'echo "not an image" >&2; exit 65')
         self.run_shell(
-            "headway pub photos image.new 1; headway work photos thumbnails --until-empty -- ./resize.sh 2>&1"
+            "headway pub photos image.new 1; ! headway work photos thumbnails --until-empty -- ./resize.sh 2>&1"
         )
         text = '"image.new failed" "the command exited with status 65: not an image"'
         desktop.wait(lambda: any(text in line for line in desktop.lines), text)
         self.script("resize.sh", r"printf %s 'C:\351 <b>&' >&2; exit 65")
         self.run_shell(
-            "headway pub photos image.new 2; headway work photos thumbnails --until-empty -- ./resize.sh 2>&1"
+            "headway pub photos image.new 2; ! headway work photos thumbnails --until-empty -- ./resize.sh 2>&1"
         )
         escaped = r'65: C:\351 &lt;b&gt;&amp;"'
         desktop.wait(lambda: any(escaped in line for line in desktop.lines), escaped)

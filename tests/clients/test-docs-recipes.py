@@ -113,13 +113,6 @@ class Triggers(RecipeCase):
         self.run_shell("! headway pub chores standup null --wait")
         self.assertEqual(self.run_shell("cat runs").split(), ["ran"])
 
-    def test_the_job_on_weekdays_has_the_options_that_repeat_it_after_a_shutdown(self):
-        """With --stop-timeout, a script that traps SIGTERM could count as done."""
-        self.script("standup.sh", "")
-        command = shlex.split(self.install(recipe("A job at 9:00 on weekdays")[0]))
-        self.assertIn("--unit", command)
-        self.assertEqual([word for word in command if word.startswith("--stop-timeout")], [])
-
     def wake_twice_while_away(self, age):
         self.script("sync.sh", 'echo "$HEADWAY_ID"')
         command = self.install(

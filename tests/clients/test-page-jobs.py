@@ -395,7 +395,7 @@ class JobsTest(JobsCase):
         self.open_page()
         self.page.wait_text("#job-rows", "truncated")
         self.shell(
-            'headway retry photos 1; headway work photos thumbnails --until-empty -- sh -c "echo again >&2; exit 65"'
+            'headway retry photos 1; ! headway work photos thumbnails --until-empty -- sh -c "echo again >&2; exit 65"'
         )
         self.page.wait_text("#job-rows", "again")
 
@@ -560,7 +560,7 @@ class JobsTest(JobsCase):
         self.environment.update(XDG_STATE_HOME=self.folder, XDG_RUNTIME_DIR=self.folder)
         self.addCleanup(
             self.shell,
-            "headway cancel run --all; headway wait run; flock headway/run/*/run@*/worker.lock true",
+            "headway cancel run --all; headway wait run || true; flock headway/run/*/run@*/worker.lock true",
         )
         self.shell(
             """headway run --in=84h true; headway run --after=1 true

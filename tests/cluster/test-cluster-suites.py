@@ -31,7 +31,7 @@ LEFT_OUT = {
     "reports wait in the inbox of their target": "a_close_counts_the_reports_that_a_full_target_refuses "
     "a_close_goes_on_waiting_when_another_group_is_deleted "
     "reports_have_arrived_when_the_end_of_their_group_is_confirmed",
-    "only the leader has the state of groups": "results_give_way_to_the_state_of_other_buses status_0_mentions_failed_jobs",
+    "only the leader has the state of groups": "results_give_way_to_the_state_of_other_buses failed_jobs_are_counted",
     "permissions are checked only once": "a_revoked_token_publishes_nothing "
     "the_permissions_of_whoever_set_the_option_apply_to_each_report",
     "they need a local bus": "values_expire_across_a_restart a_schedule_moves_with_its_bus a_cycle_is_refused ttl "

@@ -130,7 +130,7 @@ class Shutdown(WorkerCase):
         self.assertEqual([json.loads(job)["state"] for job in jobs.splitlines()], states)
 
     def test_jobs_get_sigterm_and_then_sigkill_and_keep_their_attempt(self):
-        self.check_shutdown("--stop-timeout=2s", 2, ["waiting", "waiting", "done"])
+        self.check_shutdown("--stop-timeout=2s", 2, ["waiting"] * 3)
 
     @long
     def test_the_default_wait_is_90_seconds(self):
