@@ -706,7 +706,7 @@ class Closing(ProcessCase):
 
 
 class Arguments(ProcessCase):
-    def received(self):
+    def received(self, status=0):
         return self.run_headway(
             "work",
             "jobs",
@@ -718,6 +718,7 @@ class Arguments(ProcessCase):
             "-c",
             'cat; printf "%s\\0" "$1"',
             "sh",
+            status=status,
         )
 
     def test_file_names_arrive_unchanged(self):
@@ -759,7 +760,7 @@ class Arguments(ProcessCase):
             "--json-lines",
             stdin=f'"a\\u0000b"\n"{longest}x"\n"{longest}"\n{{"a":1}}\n',
         )
-        out, err = self.received()
+        out, err = self.received(status=1)
         self.assertEqual((out, self.counts()), (longest + '\0{"a":1}\0', {"done": 2, "failed": 2}))
         self.assertEqual(err.count("an argument can have at most 131071 bytes, and no NUL"), 2)
 
