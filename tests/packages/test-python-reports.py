@@ -409,6 +409,7 @@ class Workers(flavors.Case):
             self.daemon.call("DELETE", f"/bus/{self.bus}")
             job.cancelled.wait(PATIENCE)
             cancelled.set()
+            raise RuntimeError("cancelled")  # a return would be logged too
 
         cancelled, outcomes = threading.Event(), []
         self.handle(lambda _: outcomes.append(cancelled.wait(PATIENCE / 2)))
