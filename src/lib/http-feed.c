@@ -69,18 +69,23 @@ watch_silence (Feed *self)
 
 /* --- Reading -------------------------------------------------------------------------------- */
 
-/* The answer for a bus that is not made yet has no epoch, but its frames have. */
+/* The answer for a bus that is not made yet has no epoch, but its frames have. The ids of such a
+ * bus continue those of a closed one with the same name, so its end can be above 0. */
 static void
 on_frame (const HwSseFrame *frame, gpointer user_data)
 {
   HwFeed *feed = user_data;
+  HeadwayEvent *event = hw_received_from_envelope ((HwJsonSlice){ frame->data, frame->length });
   const char *epoch;
   guint64 id;
 
   if (*feed->epoch == '\0' && hw_position_parse (frame->id, &id, &epoch) && epoch != NULL)
-    g_strlcpy (feed->epoch, epoch, HW_EPOCH_SHORT + 1);
-  g_queue_push_tail (&feed->events,
-                     hw_received_from_envelope ((HwJsonSlice){ frame->data, frame->length }));
+    {
+      g_strlcpy (feed->epoch, epoch, HW_EPOCH_SHORT + 1);
+      if (g_str_equal (event->event_type, "position"))
+        feed->last_id = id;
+    }
+  g_queue_push_tail (&feed->events, event);
 }
 
 /* With the reason `stop`, only the message of the notice explains the refusal. */

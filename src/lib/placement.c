@@ -98,25 +98,43 @@ lock_placements (HwLink *link)
   return all;
 }
 
+/* One answer serves all subscriptions to the bus that the same publish has queued. */
+static gboolean
+can_share_lookup (gconstpointer first, gconstpointer second)
+{
+  const HwPlacement *a = first, *b = second;
+
+  return a->deadline_us == b->deadline_us && g_str_equal (a->options.bus, b->options.bus);
+}
+
 /* Starts the lookups that have room, opens the gates that are due, and releases the lock. Gates
  * open in the order of the queue, so a publish has to wait only for the last one. */
 static void
 unlock_placements (HwPlacements *all)
 {
+  g_autoptr (GPtrArray) running = g_ptr_array_new ();
   HwPlacement *head;
 
   for (GList *at = all->queued.head; at != NULL && all->n_lookups < LOOKUPS_MAX; at = at->next)
     {
       HwPlacement *placement = at->data;
 
-      if (placement->state != HW_PLACEMENT_QUEUED || placement->has_lookup)
+      /* A second lookup would only take a place under the subscriber limit of the bus. */
+      if (placement->state != HW_PLACEMENT_QUEUED ||
+          g_ptr_array_find_with_equal_func (running, placement, can_share_lookup, NULL))
         continue;
+      if (placement->has_lookup)
+        {
+          g_ptr_array_add (running, placement);
+          continue;
+        }
       if (g_get_monotonic_time () >= placement->deadline_us)
         {
           placement->state = HW_PLACEMENT_MISSED;
           continue;
         }
       placement->has_lookup = TRUE;
+      g_ptr_array_add (running, placement);
       all->n_lookups++;
       all->n_threads++;
       n_threads++;
@@ -184,8 +202,7 @@ subscribe (HwPlacement *self, HwPump *pump)
     }
 }
 
-/* One answer serves all subscriptions to the bus that the same publish has queued.
- * @end: (nullable): NULL if the lookup has failed. */
+/* @end: (nullable): NULL if the lookup has failed. */
 static void
 end_lookup (HwPlacement *self, const HwBusEnd *end)
 {
@@ -195,8 +212,7 @@ end_lookup (HwPlacement *self, const HwBusEnd *end)
     {
       HwPlacement *other = at->data;
 
-      if (other->state == HW_PLACEMENT_QUEUED && other->deadline_us == self->deadline_us &&
-          g_str_equal (other->options.bus, self->options.bus))
+      if (other->state == HW_PLACEMENT_QUEUED && can_share_lookup (other, self))
         {
           other->end = *end;
           other->state = HW_PLACEMENT_FOUND;

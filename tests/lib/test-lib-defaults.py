@@ -94,6 +94,38 @@ class Placement(Case):
         )
         self.assertEqual(self.output(program), ["[] -1"])
 
+    @stretched
+    def test_a_bus_that_was_closed_earlier_causes_no_loss(self, _):
+        program = self.script(
+            """
+            for values in False, True:
+                client.publish('b', 'old', 1), client.close_bus('b')
+                with Headway.Subscription(client=client, bus='b', values=values) as subscription:
+                    client.publish('b', 'new', 2)
+                    event = subscription.next()
+                print(event.topic, event.lost)"""
+        )
+        self.assertEqual(self.output(program), ["new 0"] * 2)
+
+    @stretched
+    def test_the_subscriptions_to_one_bus_share_one_lookup(self, _):
+        self.run_headway("create", "b", "--max-subscribers=1")
+        program = self.script(
+            """
+            subscriptions = [Headway.Subscription(client=client, bus='b') for _ in range(16)]
+            client.publish('b', 't', 1)
+            for subscription in subscriptions:
+                while client.describe_bus('b')['subscriber-count']: time.sleep(0.01)
+                with subscription: print(subscription.next().lost)"""
+        )
+        self.assertEqual(self.output(program), ["0"] * 16)
+        refusals = [
+            line
+            for line in self.run_headway("metrics")[0].splitlines()
+            if "subscriber_limit" in line and not line.endswith(" 0")
+        ]
+        self.assertEqual(refusals, [])
+
     def test_a_stalled_headwayd_blocks_no_asynchronous_publish_and_causes_a_loss(self):
         program = self.script(
             """
