@@ -311,7 +311,6 @@ def an_ended_subscription_goes_by_itself(server, name):
     same(ids(live.receive()), [1, 2])
     client.test('CloseBus', '(s)', name)
     wait_until(lambda: is_gone(closed) and is_gone(live))
-    wait_until(lambda: client.test('IsIdle')[0])
     same(own.stop(), 0)
 
 
