@@ -131,3 +131,15 @@ export async function onlySubscriptionsWithoutAPositionCostARequest(bus) {
   assert.equal(probesOf(proxy), 1);
   assert.deepEqual(await take(kept.at(-1), 10), [...range(9).map(() => 'new 0'), 'end 0']);
 }
+
+export async function aBurstOfRequestsCostsOneProbeForItsBus(bus) {
+  holdTimeLimit();
+  const proxy = await startProxy();
+  const replies = range(20).map(async (number) => {
+    const events = proxy.client.subscribe(bus, { topics: [`reply.${number}`] });
+    await proxy.client.publish(bus, `reply.${number}`, 1);
+    return (await take(events))[0];
+  });
+  const expected = range(20).map((number) => `reply.${number} 0`);
+  assert.deepEqual([await Promise.all(replies), probesOf(proxy)], [expected, 1]);
+}

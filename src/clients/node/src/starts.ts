@@ -40,6 +40,8 @@ export class Starts {
   );
   /** Settles when all others are decided. */
   #placing?: Promise<unknown>;
+  /** A round is about to begin, and will take all of `#unplaced`. */
+  #isGathering = false;
 
   constructor(transport: Transport) {
     this.#transport = transport;
@@ -62,7 +64,7 @@ export class Starts {
   /** Returns when the subscriptions so far are placed, time is up, or `signal` is aborted. */
   async place(signal?: AbortSignal): Promise<void> {
     if (signal?.aborted) return;
-    if (this.#unplaced.size > 0) {
+    if (this.#unplaced.size > 0 && !this.#isGathering) {
       const placing = Promise.all([this.#placing, this.#placeNew()]).then(() => {
         if (this.#placing === placing) this.#placing = undefined;
       });
@@ -75,14 +77,22 @@ export class Starts {
   }
 
   async #placeNew(): Promise<void> {
+    // A burst of requests makes one round, so that it needs only one probe for each bus.
+    this.#isGathering = true;
+    await Promise.resolve();
+    this.#isGathering = false;
     const starts = [...this.#unplaced].flatMap((reference) => reference.deref() ?? []);
     this.#unplaced.clear();
     const stop = new AbortController();
     const timer = setTimeout(() => starts.forEach((start) => start.decide(null)), WAIT_MAX_MS);
     const probes = new Map<string, Promise<string | null>>();
     const decisions = starts.map((start) => {
-      const probe = probes.get(start.probePath) ?? this.#probe(start.probePath, stop.signal);
-      probes.set(start.probePath, probe);
+      const [bus] = start.probePath.split('?');
+      // A probe can be refused for its patterns, so the next subscription then tries its own.
+      const probe = (probes.get(bus) ?? Promise.resolve(null)).then(
+        (position) => position ?? this.#probe(start.probePath, stop.signal),
+      );
+      probes.set(bus, probe);
       void probe.then((position) => start.decide(position));
       return new Promise<void>((resolve) => (start.onDecided = resolve));
     });
