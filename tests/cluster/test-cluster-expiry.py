@@ -210,6 +210,9 @@ class ExpiryTest(UnusedCase):
         b.shell("headway info looked-up")
         self.create(a, "created")
         self.create(b, "joined")
+        # A machine notes the use by a subscriber only at its next tick.
+        is_recent = "last_used > now() - interval '1 h'"
+        wait_until(lambda: self.let_report(b) or "jobs" in self.list_open(is_recent), "the use")
         self.settle(a, b)
         a.shell("headway log stopped")
         a.stop()
