@@ -153,8 +153,8 @@ def who_leaves_before_it_is_known_leaves_nothing(server, name):
         leaver.connection.flush_sync(None)
         leaver.leave()
     wait_until(lambda: client.test('PeerCount')[0] == 1)
-    wait_until(lambda: bus.get('SubscriberCount') == 0)
     wait_until(lambda: client.test('IsIdle')[0])
+    wait_until(lambda: bus.get('SubscriberCount') == 0)
     same(own.stop(), 0)
 
 

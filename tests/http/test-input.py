@@ -26,7 +26,7 @@ def newest(server, answer, headers=()):
 
 
 def envelope(server, answer, headers=()):
-    return json.loads(newest(server, answer, headers).raw.partition(b"data: ")[2])
+    return json.loads(newest(server, answer, headers).raw.partition(b"data: ")[2].split(b"\n")[0])
 
 
 def basic(password):
