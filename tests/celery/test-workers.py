@@ -122,6 +122,18 @@ class Workers(Case):
         self.client("note.apply_async(['old'], queue='old')")
         self.assertEqual(self.await_runs(2), ["long", "old"])
 
+    def test_a_task_creates_a_group_that_has_just_been_deleted(self):
+        self.client(
+            "note.delay('first')\n"
+            "from headway.celery import _buses\n"
+            "_buses.TRUST_MIN = _buses.TRUST_MAX = 1000\n"
+            "note.apply_async(['cached'], queue='new')\n"
+            "_buses.find_buses(app.conf.broker_url, {}).send("
+            "_buses.Request('DELETE', '/bus/celery/groups/new'))\n"
+            "note.apply_async(['kept'], queue='new')"
+        )
+        self.assertEqual(self.group("new")["waiting"], 1)
+
     def test_rejection(self):
         self.worker()
         self.assertEqual(

@@ -434,12 +434,39 @@ class Commands(JobCase):
         with self.terminal("retry", "b", "2", status=0) as read_until:
             read_until("1 job will run again")
 
+    def test_a_queue_refuses_each_line_that_no_group_takes(self):
+        self.run_headway("create", "b", "--queue")
+        self.run_headway("group", "create", "b", "g", "a.*")
+        lines = "".join(f'{{"topic":"{topic}","data":1}}\n' for topic in ("a.1", "typo", "a.2"))
+        for way in [], [f"--http={self.tcp_url}"]:
+            if way:
+                token = self.run_headway("token", "create", "t", "publish,work", "b")[0]
+                self.env["HEADWAY_TOKEN"] = token.strip()
+            for arguments, status in (["typo", "1"], 1), (["--ndjson", "--skip-invalid"], None):
+                said = self.run_headway(
+                    *way, "pub", "b", *arguments, stdin=lines, status=status, plain=bool(way)
+                )[1]
+                self.assertEqual(said.count('no group of queue "b" takes the topic "typo"'), 1)
+        del self.env["HEADWAY_TOKEN"]
+        events = self.run_headway("log", "b", "--json")[0].splitlines()
+        self.assertEqual([json.loads(each)["topic"] for each in events], ["a.1", "a.2"] * 2)
+
+    def test_a_worker_does_not_repeat_the_jobs_of_a_deleted_group(self):
+        self.run_headway("pub", "b", "t", "1")
+        work = "work", "b", "g", "--until-empty"
+        self.assertEqual(self.run_headway(*work, "--", "cat")[0], "1\n")
+        self.run_headway("group", "delete", "b", "g")
+        out, said = self.run_headway(*work, "--", "cat", status=1)
+        self.assertEqual(out, "")
+        self.assertRegex(said, "was deleted after it had finished jobs.*--from=now.*--from=oldest")
+        self.assertEqual(self.run_headway(*work, "--from=oldest", "--", "cat")[0], "1\n")
+
     def test_pub_warns_of_an_event_that_no_group_takes(self):
         self.run_headway("create", "b", "--queue")
         self.assertEqual(self.run_headway("pub", "b", "early", "1")[1], "")
         self.run_headway("group", "create", "b", "g", "a.*", "*", "*.x.y")
         self.run_headway("group", "create", "b", "h", "b.*", "--type=special")
-        for topic in "a", "a.b", "a.b.c", "ab.c", "b.c", "b.x", "b.x.y", "b.x.y.z":
+        for topic in "a", "a.b", "a.b.c", "b.c", "b.x", "b.x.y", "b.x.y.z":
             number, warning = self.run_headway("pub", "b", topic, "1")
             self.assertEqual(
                 "is not a job" in warning,

@@ -30,12 +30,12 @@ class InterruptedImport(PipelineCase):
     def setUp(self):
         super().setUp()
         self.headway("create", "q", "--queue")
-        self.headway("group", "create", "q", "g", "other")
+        self.headway("group", "create", "q", "g", "--type=other")
 
     def interrupt(self, option, text, number=signal.SIGINT):
         """Returns the status, the number of published lines and the last message.
 
-        The signal arrives after the first read, because the warning that no group takes the topic
+        The signal arrives after the first read, because the warning that no group takes the type
         waits for room in a full pipe."""
         (self.home / "input").write_text(text)
         ours, theirs = os.pipe()

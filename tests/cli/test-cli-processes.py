@@ -369,7 +369,7 @@ class Unit(ProcessCase):
         self.assertEqual(
             self.run_unit(), ("", 'headway: group "g" of bus "jobs" was deleted; exiting\n')
         )
-        self.run_headway("group", "create", "jobs", "g")
+        self.run_headway("group", "create", "jobs", "g", "--from=oldest")
         self.assertEqual(self.run_unit()[0], "1\n")
 
     def test_a_new_bus_gets_the_group(self):

@@ -104,7 +104,10 @@ class Triggers(RecipeCase):
         self.script("standup.sh", 'echo "$HEADWAY_TOPIC"')
         worker = self.start(self.install(recipe("A job at 9:00 on weekdays")[0]))
         self.assertIn("0 9 * * mon-fri", self.run_shell("headway scheduled chores"))
-        self.run_shell("headway pub chores cleanup null; headway pub chores standup null --wait")
+        self.run_shell(
+            "headway group create chores cleanup cleanup; headway pub chores cleanup null; "
+            "headway pub chores standup null --wait"
+        )
         self.assertEqual(self.finish(worker), ["standup"])
 
     def test_the_job_on_weekdays_has_one_attempt(self):

@@ -79,7 +79,7 @@ class ServerTest(SiteCase):
 
     def test_an_export_from_its_button_to_its_result(self):
         self.start_export()
-        self.write("worker.py", self.block("def render"))
+        self.write("worker.py", self.block("def export"))
         self.run_block("python3 worker.py")
         self.page.wait_text("#state", r"^\d+ %$")
         self.page.wait_text("#state", r"^Ready: /files/1\.csv$")
@@ -88,7 +88,7 @@ class ServerTest(SiteCase):
     def test_an_exception_reaches_the_log_and_not_the_visitor(self):
         self.start_export()
         self.shell("headway group set exports render --attempts=1")
-        self.write("worker.py", self.block("def render").replace('"format"', '"secret"'))
+        self.write("worker.py", self.block("def export").replace('"format"', '"secret"'))
         worker = self.start("sh", "-c", self.block("python3 worker.py"))
         self.page.wait_text("#state", "^Failed$")
         self.assertNotIn("secret", self.shell("headway log export-reports --json"))

@@ -214,7 +214,7 @@ class Client:
         return self.publish(delayMs=self.random.randint(1, 900))
 
     def create_group(self) -> bool:
-        return self.ask("PUT", "/groups/g", {})
+        return self.ask("PUT", "/groups/g", {"from": "oldest"})
 
     def delete_group(self) -> bool:
         return self.ask("DELETE", "/groups/g")

@@ -97,7 +97,7 @@ class ReserveTest(Case):
 
     def test_a_queue_has_none(self):
         self.call("PUT", body={"storage": "durable", "keepBytes": 8 * MIB, "whenFull": "refuse"})
-        self.call("PUT", "/groups/all", {"topics": ["none"]})
+        self.call("PUT", "/groups/all", {"types": ["none"]})
         self.call("POST", "/events", {"topic": "battery", "data": SECRET, "principal": "quiet"})
         self.flood(10)
         self.assertEqual(self.resume(), ([], ["retention"]))

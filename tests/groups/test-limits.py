@@ -59,7 +59,7 @@ class StoreTest(LimitsCase):
     def begin_stalled_queue(self, **options):
         self.begin_store(8 * UNIT)
         self.call("PUT", "jobs", {**QUEUE, "keepBytes": 4 * UNIT, **options})
-        self.call("PUT", "jobs/groups/g", {"topics": ["job"], "ordered": True})
+        self.call("PUT", "jobs/groups/g", {"types": ["message"], "ordered": True})
 
     def check_stalled_queue(self, count):
         def check_jobs():
@@ -87,7 +87,7 @@ class StoreTest(LimitsCase):
         self.begin_stalled_queue()
         count = self.fill_queue("jobs", 100, "ab")
         # The bus is above its reservation, so it may be refused until the store has trimmed it.
-        others = [event(1000, "other", principal="c")] * 100
+        others = [event(1000, "other", type="other", principal="c")] * 100
         for _ in range(50 * SCALE):
             wait_until(
                 lambda: self.ask("POST", "jobs/events", others)[0] == 200, "room in the history"
@@ -271,7 +271,7 @@ class StoreTest(LimitsCase):
         self.begin()
         self.call("PUT", "jobs", {**QUEUE, "keepBytes": MIB})
         for name in "ab":
-            self.call("PUT", f"jobs/groups/{name}", {"topics": ["job"]})
+            self.call("PUT", f"jobs/groups/{name}", {"types": ["message"]})
         texts = [f"<{state}>" * 20 for state in ("failed", "retrying", "waiting")]
         self.call("POST", "jobs/events", [{"topic": "job", "data": text} for text in texts])
         retrying = {}
@@ -280,7 +280,7 @@ class StoreTest(LimitsCase):
             self.settle(f"jobs/groups/{name}", "nack", [failed], retry=False, reason="<reason>")
             self.settle(f"jobs/groups/{name}", "nack", [retrying[name]], delayMs=DAY_MS)
         for _ in range(12):
-            self.call("POST", "jobs/events", [event(1000, "other")] * 100)
+            self.call("POST", "jobs/events", [event(1000, "other", type="other")] * 100)
         wait_until(lambda: self.call("GET", "jobs")["firstEventId"] > 3, "retention")
         for name in "ab":
             group = f"jobs/groups/{name}"
@@ -877,7 +877,7 @@ class FloodTest(LimitsCase):
     def flood(self, options, batches=30, **settings):
         self.begin(**settings)
         self.call("PUT", "b", options)
-        self.call("PUT", "b/groups/g", {"topics": ["job"]})
+        self.call("PUT", "b/groups/g", {"types": ["message"]})
         for number in range(3):
             self.call("POST", "b/events", {"topic": "job", "data": number, "principal": "quiet"})
             for _ in range(batches * SCALE // 3):
@@ -915,7 +915,7 @@ class FloodTest(LimitsCase):
     def test_from_refuse_to_drop(self):
         self.flood({**QUEUE, "keepBytes": 2 * UNIT}, batches=6)
         for _ in range(25 * SCALE):
-            self.call("POST", "b/events", [event(1000, "other", principal="other")] * 100)
+            self.call("POST", "b/events", [event(1000, type="other", principal="other")] * 100)
         self.assert_refused_until_done({"whenFull": "drop"})
 
     def test_a_lower_keep_bytes(self):

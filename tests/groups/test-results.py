@@ -192,14 +192,27 @@ class ReportTest(JobsCase):
                 for kind, topic, attempts, detail in (
                     ("job_started", "a", 1, {}),
                     ("job_progress", "a", 1, {"progress": 40}),
-                    ("job_retrying", "a", 1, {"reason": '"first"'}),
+                    ("job_retrying", "a", 1, {"reason": "error"}),
                     ("job_started", "a", 2, {}),
                     ("job_done", "a", 2, {"result": [7]}),
                     ("job_started", "b", 1, {}),
-                    ("job_failed", "b", 1, {"reason": "second"}),
+                    ("job_failed", "b", 1, {"reason": "error"}),
                     ("job_cancelled", "c", 0, {}),
                 )
             ],
+        )
+
+    def test_only_the_reasons_of_headwayd_are_reported(self):
+        self.begin_reports("a", attempts=2, retryMs=0)
+        self.settle(G, "nack", self.take(G), reason="secret", delayMs=DAY_MS)
+        self.cancel(all=True)
+        self.call("PUT", G, {"attempts": 1, "timeoutMs": 100})
+        self.publish("b")
+        self.take(G)
+        wait_until(lambda: self.states(2) == ["failed"], "the timeout")
+        self.assertEqual(
+            [(each["type"], each["data"]["reason"]) for each in self.reports()],
+            [("job_cancelled", "error"), ("job_failed", "timeout")],
         )
 
     def test_each_outcome_is_reported_through_crashes_and_only_once_through_stops(self):

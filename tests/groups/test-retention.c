@@ -164,7 +164,8 @@ test_stuck_jobs_do_not_hold_the_log (void)
   stuck = test_take (&m, G, NULL, 3);
   test_nack (&m, G, &stuck.jobs[0], (TestNack){ NULL, HW_UNSET, .is_final = TRUE });
   test_nack (&m, G, &stuck.jobs[1], (TestNack){ NULL, 50000 });
-  /* Events that match no group are no backlog. */
+  /* Events that are no jobs are no backlog. The queue accepts them because a pattern matches. */
+  test_group (&m, "idle", "{'topics': <['other']>, 'types': <['none']>}");
   flood (&m, "flood", "other", 5000);
   g_assert_cmpuint (test_count_rows (&m), <, 1500);
   test_restart (&m, TEST_CRASH, 0);

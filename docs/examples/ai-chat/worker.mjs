@@ -5,7 +5,7 @@ import { convertToModelMessages, streamText } from 'ai';
 import { Client, PermanentFailure } from 'headway-client';
 import { model } from './model.mjs';
 
-// The visitor can read both the chunks of an answer and the reason of a failed job.
+// The visitor can read the chunks of an answer, so they must not quote an error.
 const FAILED = 'The answer failed';
 const client = new Client();
 
@@ -27,8 +27,8 @@ async function answer({ id, topic: user, data: { bus, question }, signal }) {
     if (failure) throw failure;
   } catch (error) {
     signal.throwIfAborted();
-    console.error(run, error);
-    throw new PermanentFailure(FAILED);
+    // Any other error would return the job to the queue while the worker is stopping.
+    throw new PermanentFailure(FAILED, { cause: error });
   }
 }
 

@@ -34,9 +34,8 @@ async function answer({ id, topic: user, data: { bus, question }, signal }) {
     await client.publisher(bus).pipe(run, tokens, { joinMs: 50, signal });
   } catch (error) {
     signal.throwIfAborted();
-    // The visitor can read the reason of a failed job, so only the log gets the error.
-    console.error(run, error);
-    throw new PermanentFailure('the answer failed');
+    // Any other error would return the job to the queue while the worker is stopping.
+    throw new PermanentFailure('the answer failed', { cause: error });
   } finally {
     asker.close();
   }

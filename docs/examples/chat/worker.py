@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Writes the answers of the chat in docs/streaming.md."""
 import asyncio
-import logging
 import re
 import uuid
 from collections.abc import AsyncIterator, Awaitable, Callable
@@ -42,10 +41,9 @@ async def main() -> None:
                 # share one.
                 async with client.publisher(job.data["bus"]) as publisher:
                     await publisher.pipe(run, model(job.data["question"], asker.ask), join=0.05)
-            except Exception:
-                # The visitor can read the reason of a failed job, so only the log gets the error.
-                logging.exception(run)
-                raise headway.PermanentFailure("the answer failed") from None
+            except Exception as error:
+                # Any other error would return the job to the queue while the worker is stopping.
+                raise headway.PermanentFailure("the answer failed") from error
             finally:
                 asker.close()
             return run

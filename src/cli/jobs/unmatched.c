@@ -16,14 +16,17 @@ hw_cli_list_queue_groups (HwCli *cli, const char *bus)
                headway_client_describe_bus (hw_cli_get_client (cli), bus, NULL, NULL);
   g_autofree char *when_full = info != NULL ? hw_cli_dbus_dup_text (info, "when-full") : NULL;
   g_autofree char *storage = info != NULL ? hw_cli_dbus_dup_text (info, "storage") : NULL;
+  gboolean is_in_cluster = g_strcmp0 (storage, "cluster") == 0;
   g_autoptr (GVariant) groups = NULL;
 
   /* Do not list the groups of a cluster bus without a leader. It accepts events, but would keep
    * this request waiting. */
   if (g_strcmp0 (when_full, "refuse") == 0 &&
-      (g_strcmp0 (storage, "cluster") != 0 || g_variant_lookup (info, "leader", "&s", NULL)))
+      (!is_in_cluster || g_variant_lookup (info, "leader", "&s", NULL)))
     groups = hw_cli_peek_groups (hw_cli_get_client (cli), bus);
-  return groups != NULL && g_variant_n_children (groups) > 0 ? g_steal_pointer (&groups) : NULL;
+  if (groups == NULL || g_variant_n_children (groups) == 0)
+    return NULL;
+  return g_variant_ref_sink (g_variant_new ("(b@*)", is_in_cluster, groups));
 }
 
 static gboolean
@@ -35,7 +38,7 @@ takes (GVariant *group, const char *topic, const char *type)
   g_variant_lookup (group, "topics", "^a&s", &patterns);
   g_variant_lookup (group, "types", "^a&s", &types);
   return hw_patterns_match (patterns, topic) &&
-         (types == NULL || *types == NULL || g_strv_contains (types, type));
+         (type == NULL || types == NULL || *types == NULL || g_strv_contains (types, type));
 }
 
 gboolean
@@ -73,8 +76,16 @@ hw_cli_warn_if_unmatched (HwCli *cli, const char *bus, GVariant **groups, Headwa
     headway_event_get_event_type (event) != NULL ? headway_event_get_event_type (event) : "message";
   const char *topic =
     headway_event_get_topic (event) != NULL ? headway_event_get_topic (event) : type;
+  g_autoptr (GVariant) list = NULL;
+  gboolean is_in_cluster;
 
-  if (*groups == NULL || hw_cli_groups_take (*groups, topic, type))
+  if (*groups == NULL)
+    return;
+  g_variant_get (*groups, "(b@*)", &is_in_cluster, &list);
+  if (hw_cli_groups_take (list, topic, type))
+    return;
+  /* A local queue refuses such a topic, so the caller gets an error instead. */
+  if (!is_in_cluster && !hw_cli_groups_take (list, topic, NULL))
     return;
   if (sees_all_groups (cli, bus))
     hw_cli_say (_ ("no group of queue \"%s\" takes the topic \"%s\" with the type \"%s\", so such "
