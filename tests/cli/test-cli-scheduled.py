@@ -64,17 +64,50 @@ class Scheduled(Case):
         )
         self.run_headway("pub", "b", "t", "1", "--every=999ms", "--key=k", status=2)
 
-    def test_every_says_when_it_keeps_another_time(self):
+    def test_a_queue_skips_occurrences_while_the_last_one_waits(self):
+        def declare(bus):
+            self.run_headway("pub", bus, "t", "1", "--every=1s", "--key=k")
+
+        def read(*words):
+            return json.loads(self.run_headway(*words, "--json")[0])
+
+        def wait_for_two_periods():
+            due_ms = read("scheduled", "b")["at"]
+            self.wait(lambda: read("scheduled", "b")["at"] >= due_ms + 2000, "two periods")
+
+        self.run_headway("create", "stream", "--storage=durable")
+        self.run_headway("group", "create", "stream", "g")
+        self.run_headway("create", "b", "--queue")
+        for bus in "stream", "b":
+            declare(bus)
+        wait_for_two_periods()
+        for group in "g", "idle":
+            self.run_headway("group", "create", "b", group)
+        declare("b")
+        wait_for_two_periods()
+        self.assertEqual(read("info", "b")["lastEventId"], 1)
+        self.run_headway("sub", "stream", "--after=0", "--count=3")
+        self.run_headway("work", "b", "g", "--until-empty", "--", "true")
+        self.run_headway("sub", "b", "--after=0", "--count=2")
+
+    def test_every_takes_a_new_time_of_day_but_not_another_day(self):
         def errors(at, key="k"):
             return self.run_headway(
-                "pub", "b", "t", "1", "--every=1h", f"--key={key}", f"--at={at}"
+                "pub", "b", "t", "1", "--every=7d", f"--key={key}", f"--at={at}"
             )[1]
 
         day = f"{datetime.now(timezone.utc) + timedelta(days=2):%Y-%m-%d}"
         self.assertEqual(
             errors(f"{day}T09:00:00Z") + errors(f"{day}T09:00:00Z") + errors("+20m", "other"), ""
         )
-        self.assertIn("--cancel=k", errors(f"{day}T09:30:00Z"))
+        self.assertEqual(errors(f"{day}T09:30:00Z"), "")
+        later = f"{datetime.fromisoformat(day) + timedelta(days=1):%Y-%m-%d}"
+        for at in f"{later}T09:30:00Z", f"{day}T10:00:01Z":
+            self.assertIn("--cancel=k", errors(at))
+        self.assertEqual(
+            self.scheduled()[-1]["at"],
+            datetime.fromisoformat(f"{day}T09:30:00+00:00").timestamp() * 1000,
+        )
 
     def test_ttl(self):
         self.run_headway("create", "b")

@@ -33,6 +33,27 @@ class TimedTest(ClusterCase):
         a.call("DELETE", "/scheduled?key=none")
         return a, b
 
+    def test_a_recurring_event_takes_a_new_time_of_day(self):
+        night_ms = (int(time.time()) // 86400 + 1) * 86_400_000 + 3 * 3_600_000
+        for machine in self.led_pair():
+            event = {"topic": "t", "data": 1, "everyMs": 86_400_000, "key": machine.name}
+            times = {"at": night_ms}, {"at": night_ms + 7_200_000}, {"delayMs": 600_000}, {}
+            self.assertEqual(
+                [machine.call("POST", "/events", event | each)["at"] - night_ms for each in times],
+                [0, 7_200_000, 7_200_000, 7_200_000],
+            )
+
+    def test_a_queue_skips_occurrences_while_the_last_one_waits(self):
+        a, b = self.pair(whenFull="refuse")
+        a.call("PUT", "/groups/g", {}, 201)
+        first_ms = schedule(b, 1, everyMs=1000, key="k")["at"]
+        wait_until(
+            lambda: b.call("GET", "/scheduled")["events"][0]["at"] >= first_ms + 3000, "three times"
+        )
+        self.assertEqual(read_data(a), [1])
+        b.shell("headway work jobs g --until-empty -- true")
+        b.wait_for(2)
+
     def test_values_that_are_copied_into_a_cluster_lose_their_time_to_live(self):
         a, _ = self.led_pair()
         said = a.shell(

@@ -62,7 +62,7 @@ class Timed(Case):
     def test_it_warns_once_of_what_may_be_lost(self):
         program = self.script(
             """
-            at = int(time.time() + 3600) * 10**6
+            at = (int(time.time()) // 60 * 60 + 3601) * 10**6
             for bus in 'b', 'lines': client.create_bus(bus, None)
             for each in at, at, at - 7200 * 10**6, at + 10**6:
                 print(client.schedule('b', 't', 1, at=each, every_ms=7200000, key='report') == at)

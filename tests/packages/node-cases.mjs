@@ -702,7 +702,7 @@ export async function anUndefinedOptionCountsAsAbsent(bus) {
 }
 
 export async function schedulingGuardsAgainstLosses(bus) {
-  const [at, everyMs] = [Date.now() + 3_600_000, 7_200_000];
+  const [at, everyMs] = [Math.floor(Date.now() / 60_000) * 60_000 + 3_601_000, 7_200_000];
   for (const time of [at, at, at - everyMs])
     await client.schedule(bus, 't', 1, { at: time, everyMs, key: 'report' });
   await client.schedule(bus, 't', 1, { at, key: 'once' });

@@ -188,7 +188,7 @@ class Calls(Case):
         self.assertEqual(['bus "volatile" is in memory' in line for line in logs.output], [True])
 
     def test_scheduling_warns_if_the_schedule_stays_as_it_was(self):
-        first = int(time.time()) + 3600
+        first = int(time.time()) // 60 * 60 + 3601
         with self.assertNoLogs("headway"):
             for at in first, first, first - 7200:
                 self.client.schedule("b", "t", 1, at=at, every=2 * HOUR, key="report")

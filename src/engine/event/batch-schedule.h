@@ -38,4 +38,10 @@ typedef struct
   const HwEvent *prepaid;
 } HwBatchSchedule;
 
+static inline gboolean
+hw_batch_schedule_is_on_minute (const HwBatchSchedule *self)
+{
+  return self->at_ms % (G_TIME_SPAN_MINUTE / 1000) == 0;
+}
+
 G_END_DECLS

@@ -40,6 +40,8 @@ typedef struct
   guint64 transaction;
   guint64 delivery;
 
+  guint64 last_id; /* of the latest occurrence of a recurring event, or 0; it is not stored */
+
   /* The caller, whose permission is checked again when the event is due. */
   HwOwner owner;
   guint32 uid;
