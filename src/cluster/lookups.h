@@ -43,7 +43,7 @@ gboolean hw_lookups_is_pending (const HwLookups *self);
 gint64 hw_lookups_get_due_us (const HwLookups *self);
 /* Returns: (transfer full): a query that only reads (decision 237). */
 HwQuery *hw_lookups_ask (HwLookups *self);
-/* Under the setting storage=cluster, this joins the buses that @result has. @members: by name. */
+/* Joins the buses that @result has. @members: by name. */
 void hw_lookups_take_answer (HwLookups *self,
                              const PGresult *result,
                              GHashTable *members,

@@ -154,16 +154,14 @@ hw_dbus_promise_hold_for_lookup (HwDBusCall *call)
   HwEngine *engine = call->door->engine;
   g_autofree HwDBusPromise *promise = NULL;
   g_autofree char *name = NULL;
-  g_autofree char *epoch = dup_epoch (call);
 
-  if ((engine->limits.bus.storage != HW_STORAGE_CLUSTER && epoch == NULL) ||
-      !is_reader (g_dbus_message_get_member (call->message)))
+  if (*engine->limits.node == '\0' || !is_reader (g_dbus_message_get_member (call->message)))
     return FALSE;
   name = hw_dbus_path_find_bus (path);
   promise = g_new (HwDBusPromise, 1);
-  if (name == NULL || !hw_engine_wait_for_lookup (engine, name,
-                                                  &(HwLookupWait){ &call->peer->caller, epoch,
-                                                                   on_looked_up, promise }))
+  if (name == NULL ||
+      !hw_engine_wait_for_lookup (engine, name,
+                                  &(HwLookupWait){ &call->peer->caller, on_looked_up, promise }))
     return !admit (call, &(HwLookup){ HW_LOOKUP_UNANSWERED });
   hw_dbus_promise_give (g_steal_pointer (&promise), call->peer, g_strdup (path));
   return hw_dbus_promise_hold (call);

@@ -8,15 +8,14 @@
 G_BEGIN_DECLS
 
 /* Like hw_engine_seek(), but lets a request that reads the bus @name wait for the result. The bus
- * may already exist. A request with a position from another epoch waits whatever the setting
- * `storage` is.
+ * may already exist.
  *
  * Returns: TRUE if `done` of @wait will be called once the bus is open or known to be missing,
  * which happens in a later turn and within two seconds. FALSE if there is nothing to wait for, or
  * if too many requests are waiting already. */
 gboolean hw_engine_wait_for_lookup (HwEngine *self, const char *name, const HwLookupWait *wait);
 /* Call this in the turn that serves a request to read the bus @name, whether or not the request has
- * waited for a lookup. @epoch: (nullable): as in HwLookupWait.
+ * waited for a lookup. @epoch: (nullable): of the position that the request resumes from.
  *
  * Returns: FALSE with UNAVAILABLE if the position may belong to a cluster bus that this machine has
  * not joined (decision 236), or if the reader @subscribes with a position from before a cluster bus

@@ -12,8 +12,8 @@ G_BEGIN_DECLS
  * while it drains. @caller: (nullable): NULL for headwayd itself. Without any right there a caller
  * gets NOT_AUTHORIZED, whether the bus exists or not. */
 HwBus *hw_engine_lookup (HwEngine *self, const HwCaller *caller, const char *name, GError **error);
-/* Notes that a client has asked for the missing bus @name. With the setting storage=cluster, the
- * store soon joins that bus if the cluster has it. */
+/* Notes that a client has asked for the missing bus @name. With the setting cluster, the store
+ * soon joins that bus if the cluster has it. */
 void hw_engine_seek (HwEngine *self, const char *name);
 
 /**
@@ -132,9 +132,6 @@ HwBusEntry *hw_registry_find_next (HwEngine *self, const char *name);
 
 /* Whether the store accepts cluster buses, and @name could be the name of one. */
 gboolean hw_registry_may_be_in_cluster (HwEngine *self, const char *name);
-/* Whether this machine looks for the missing bus @name in the cluster whenever a client asks for
- * it, which it does with the setting storage=cluster. */
-gboolean hw_registry_may_seek (HwEngine *self, const char *name);
 /* Adds a bus that nobody has made yet. Its epoch holds from now on, because readers have it. */
 HwBusEntry *hw_registry_await (HwEngine *self, const char *name, HwInstant now);
 /* Makes the next hw_engine_run() process @entry. */

@@ -92,7 +92,9 @@ class Machine:
         return answer
 
     def join(self, **options: Any) -> Machine:
-        self.call("PUT", "", {"storage": "cluster", **options}, 201)
+        # An earlier request for the name may have made the machine join already.
+        status, answer = self.ask("PUT", "", {"storage": "cluster", **options})
+        self.case.assertIn(status, (200, 201), (answer, self.daemon.errors()[-1000:]))
         return self
 
     def post(self, *events: dict[str, Any], status: int = 200) -> Any:

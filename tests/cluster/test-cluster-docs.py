@@ -49,8 +49,7 @@ class DocsTest(Case):
     def assert_the_queue_works(self, a: Machine, b: Machine, address: str) -> None:
         create, work, publish = self.queue.splitlines()
         transaction, trigger, allow, refused = self.publishing
-        for machine in a, b:
-            machine.shell(create)
+        a.shell(create)
         with open(f"{b.folder}/resize.sh", "w", encoding="utf-8") as file:
             file.write("#!/bin/sh\ncat >> done\n")
         os.chmod(file.name, 0o755)

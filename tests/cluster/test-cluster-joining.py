@@ -21,7 +21,7 @@ class JoiningTest(ClusterCase):
         return Machine(self, name, f"cluster='{self.servers.address()}'\nstorage='cluster'\n")
 
     def test_the_commands_and_the_package_follow_the_setting(self):
-        for machine, expected in (self.preferring("a"), "cluster"), (self.machine("b"), "durable"):
+        for machine, expected in (self.machine("b"), "durable"), (self.preferring("a"), "cluster"):
             machine.shell(
                 "headway create one --queue; headway work two g --until-empty -- true; headway pub three t 1 --in=1h; "
                 "headway pub four t 1 --wait --timeout=0.1 || true; headway create one --queue --if-missing"
@@ -127,8 +127,26 @@ class JoiningTest(ClusterCase):
             (storage(a), storage(b), b.call("GET")["keepBytes"]), ("cluster", "cluster", 8 << 20)
         )
 
-    def test_a_machine_with_only_local_buses_leaves_the_database_alone(self):
-        self.machine("a").shell("headway create other; sleep 1")
+    def test_a_machine_joins_whatever_its_default_storage_is(self):
+        a, b = self.machine("a"), self.machine("b")
+        shared = "published", "read", "described", "plain", "durable", "queue"
+        for bus in *shared, "local", "memory":
+            a.shell(f"headway create {bus} --queue --storage=cluster; headway pub {bus} t 1")
+        self.assertEqual(b.shell("headway pub published t 2"), "2\n")
+        self.assertEqual(b.shell("headway sub read --after=0 --count=1 --data"), "1\n")
+        self.assertIn("cluster", b.shell("headway info described"))
+        b.shell(
+            "headway create plain; headway create durable --storage=durable;"
+            "headway create queue --queue; headway create local --storage=local;"
+            "headway create memory --storage=memory; headway pub own t 1"
+        )
+        self.assertEqual([storage(b, bus) for bus in shared], ["cluster"] * len(shared))
+        self.assertEqual(
+            [storage(b, bus) for bus in ("local", "memory", "own")], ["durable", "memory", "memory"]
+        )
+
+    def test_a_bus_that_is_local_on_request_leaves_the_database_alone(self):
+        self.machine("a").shell("headway create other --storage=memory; sleep 1")
         self.assertEqual(self.sql("SELECT to_regnamespace('headway')"), "")
 
     def test_a_worker_joins_a_bus_that_is_no_queue(self):
@@ -167,7 +185,7 @@ class JoiningTest(ClusterCase):
 
     def test_a_local_bus_with_the_name_of_a_cluster_bus_is_pointed_out(self):
         a, b = self.machine("a").join(), self.machine("b")
-        b.shell("headway create other; headway create jobs --queue")
+        b.shell("headway create other; headway create jobs --queue --storage=local")
         for n_starts in 1, 2:
             wait_until(
                 lambda: "this bus is local, but the cluster has one"

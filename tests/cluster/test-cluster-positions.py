@@ -42,6 +42,10 @@ class PositionCase(ClusterCase):
         settings = f"cluster='{self.servers.address()}'\nstorage='cluster'\n"
         return Machine(self, name, settings, flags=flags)
 
+    def manual_machine(self, name):
+        """Returns a machine that joins a bus only when it is told to."""
+        return Machine(self, name, f"cluster='{self.servers.address()}'\nauto-create-buses=false\n")
+
     @contextlib.contextmanager
     def transaction(self, statement):
         command = [f"{PROGRAMS}/psql", "-XqAt", self.servers.first.address()]
@@ -102,7 +106,7 @@ class ResumptionTest(PositionCase):
         self.assertEqual(machine.request("GET", f"/bus/local/log?after={FOREIGN}")[0], 200)
 
     def test_a_position_waits_for_the_join(self):
-        position, b = self.fill(self.machine("a")), self.machine("b")
+        position, b = self.fill(self.machine("a")), self.manual_machine("b")
         self.assert_refused(b, position, "has not joined")
         self.assert_others_are_served(b)
         self.assertEqual(b.join().replay(f"?after={position}"), [2, 3])
@@ -160,7 +164,7 @@ class ResumptionTest(PositionCase):
         self.assertEqual(stranger.replay(f"?after={position}"), ["unknown_position", 1, 2, 3])
 
     def assert_command_fails_over(self, program, a):
-        b, balancer = self.machine("b"), f"{self.folder}/balancer"
+        b, balancer = self.manual_machine("b"), f"{self.folder}/balancer"
         os.symlink(a.daemon.socket, balancer)
         command = [program, f"--http=unix:{balancer}", "sub", "jobs", "--data", "--count=3"]
         command.append(f"--after={self.fill(a)}")
@@ -337,7 +341,7 @@ class WaitingTest(PositionCase):
             b.stop()
 
     def test_a_reader_is_told_of_the_close_over_dbus_and_after_a_join_by_hand(self):
-        a, b = self.machine("a"), self.machine("b")
+        a, b = self.machine("a"), self.manual_machine("b")
         a.request("PUT", "/bus/other", {"storage": "cluster"})
         stream = self.stream(b.daemon, "jobs", root="bus")
         self.fill(a)

@@ -394,7 +394,7 @@ class MovingTest(ClusterCase):
 
     def test_a_bus_does_not_move_onto_another(self) -> None:
         a, b = self.machine("a").join(), self.machine("b")
-        b.call("PUT", "", {}, 201)
+        b.call("PUT", "", {"storage": "memory"}, 201)
         b.call("PATCH", "", {"storage": "cluster"}, 409)
         self.assertEqual((a.post({})["lastId"], b.post({})["lastId"]), (1, 1))
 

@@ -54,7 +54,6 @@ typedef void (*HwLookupDone) (const HwLookup *lookup, gpointer user_data);
 typedef struct
 {
   const HwCaller *caller; /* borrowed for the call */
-  const char *epoch;      /* likewise, nullable: of the position that the request resumes from */
   HwLookupDone done;
   gpointer user_data;
 } HwLookupWait;
