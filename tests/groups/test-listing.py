@@ -59,9 +59,9 @@ class StackTest(JobsCase):
             [("KeyError", False), ("KeyError", True)],
         )
         wait_until(
-            lambda: "KeyError" in json.dumps(self.pages("reports/log", "events")), "the report"
+            lambda: "job_failed" in json.dumps(self.pages("reports/log", "events")), "the report"
         )
-        self.assertNotIn("pick_codec", json.dumps(self.pages("reports/log", "events")))
+        self.assertNotRegex(json.dumps(self.pages("reports/log", "events")), "KeyError|pick_codec")
 
     def test_stacks_leave_half_of_the_room_to_reasons(self):
         self.begin_jobs("a" * 100, bus={**QUEUE, "keepBytes": 2**20})
