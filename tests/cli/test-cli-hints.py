@@ -112,7 +112,7 @@ class Hints(Case):
         self.assertEqual(
             json.loads(self.run_headway("info", "new", "--json")[0])["storage"], "durable"
         )
-        self.run_headway("pub", "old", "t", "1")
+        self.run_headway("create", "old")
         self.assertIn(
             "headway set old --storage=durable",
             self.run_headway("pub", "old", "t", "--lines", "--in=1h", stdin="a\n")[1],

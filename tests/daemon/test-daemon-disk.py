@@ -206,6 +206,18 @@ class DiskTest(Case):
         self.assertEqual([frame.get("id") for frame in stream.read_frames(3)[:3]], [1, 2, 3])
         self.assertEqual(client.list_buses()["orders"]["Storage"], "durable")
 
+    def test_an_automatic_move_that_has_failed_is_tried_again(self) -> None:
+        daemon, client = self.begin()
+        connection = self.enterContext(contextlib.closing(daemon.http()))
+        ask(connection, "POST", "/bus/mail/events", {"topic": "t", "data": 1})
+        self.be("full")
+        self.assertEqual(ask(connection, "PUT", "/bus/mail/groups/g", {})[0], 201)
+        wait_until(lambda: 'cannot move bus "mail" to the disk' in daemon.errors(), "the warning")
+        self.assertEqual(client.list_buses()["mail"]["Storage"], "memory")
+        self.be("well")
+        wait_until(lambda: 'moved bus "mail" to the disk' in daemon.errors(), "the move")
+        self.assertEqual(client.list_buses()["mail"]["Storage"], "durable")
+
     def test_a_slow_disk_holds_nobody_else_up(self) -> None:
         _, client = self.begin()
         self.be("slow")

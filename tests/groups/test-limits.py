@@ -1092,6 +1092,7 @@ class RebootTest(LimitsCase):
     def setUp(self):
         super().setUp()
         self.begin()
+        self.call("PUT", "chat", {})
         self.call("POST", "chat/events", [event(1)] * 8)
         self.call("PUT", "chat/groups/g", {})
 

@@ -77,6 +77,7 @@ class TimedTest(DaemonCase):
         wait_for(lambda: self.values() == {"stays"}, "the removal")
 
     def test_events_are_scheduled_listed_replaced_and_cancelled(self):
+        self.ask("PUT", "/bus/b", {}, 201)
         now = int(time.time() * 1000)
         self.assertEqual(
             self.post(at=now + HOUR, data="first", key="k", replace=True),
