@@ -87,7 +87,7 @@ export class Starts {
     const timer = setTimeout(() => starts.forEach((start) => start.decide(null)), WAIT_MAX_MS);
     const probes = new Map<string, Promise<string | null>>();
     const decisions = starts.map((start) => {
-      const [bus] = start.probePath.split('?');
+      const [bus = ''] = start.probePath.split('?');
       // A probe can be refused for its patterns, so the next subscription then tries its own.
       const probe = (probes.get(bus) ?? Promise.resolve(null)).then(
         (position) => position ?? this.#probe(start.probePath, stop.signal),
