@@ -2,7 +2,6 @@
 // client.publisher(). test-node.py runs these as it does those of node-cases.mjs.
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { subscribe } from 'node:diagnostics_channel';
 import { PassThrough } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 
@@ -168,105 +167,26 @@ export async function aLateCopyOfABatchIsNotPublishedAgain(bus) {
   assert.deepEqual(await stored(bus), range(6));
 }
 
-/** Counts the connections of this process, and returns a function that sends `count` batches. */
-function startCrowd(bus, count) {
-  const sockets = { opened: 0, expired: 0, open: new Set() };
-  subscribe('net.client.socket', ({ socket }) => {
-    const began = performance.now();
-    socket.on('connect', () => sockets.open.add(socket) && sockets.opened++);
-    socket.on('close', () => {
-      if (sockets.open.delete(socket) && performance.now() - began > 4000) sockets.expired++;
-    });
-  });
-  const publishers = range(count).map(() => client.publisher(bus));
-  return [sockets, () => Promise.all(publishers.map((each) => each.pipe('t', [1])))];
-}
-
-const forbidUndici = () => delete globalThis.WebAssembly;
-
-/** Sends batches until undici has sent one, and returns a function that counts such batches. */
-async function makeBusy(busyClient, bus) {
-  let count = 0;
-  subscribe('undici:request:trailers', () => count++);
-  // The time stands still, so that the answers count as quick on a busy machine too.
-  const now = performance.now();
-  performance.now = () => now;
-  const publisher = busyClient.publisher(`${bus}.busy`);
-  while (count === 0) await publisher.pipe('t', [1]);
-  delete performance.now;
-  return () => count;
-}
-
-async function checkThatConnectionsAreKept(bus, count) {
-  const [sockets, sendAll] = startCrowd(bus, count);
-  async function listWhatKeepsAlive() {
-    await new Promise(setImmediate);
-    return process.getActiveResourcesInfo().filter((name) => /PipeWrap|Timeout/.test(name));
-  }
-  const before = await listWhatKeepsAlive();
-  for (let round = 0; round < 4; round++) await sendAll();
-  // On a busy machine, a round can last until an idle connection expires.
-  assert.ok(sockets.opened > 64 && sockets.opened <= count + sockets.expired, `${sockets.opened}`);
-  assert.deepEqual(await listWhatKeepsAlive(), before);
-  client.close();
-  assert.ok([...sockets.open].every(({ destroyed }) => destroyed));
-  assert.equal(parseInt(await client.position(bus)), 4 * count);
-}
-
-export async function publishersKeepTheirConnectionsButNotTheProcess(bus) {
-  forbidUndici();
-  await checkThatConnectionsAreKept(bus, 150);
-}
-
-// @long
-export async function aThousandPublishersKeepTheirConnections(bus) {
-  forbidUndici();
-  await checkThatConnectionsAreKept(bus, 1000);
-}
-
-// @long
-export async function aThousandPublishersKeepTheirConnectionsWithUndici(bus) {
-  const countFast = await makeBusy(client, bus);
-  await checkThatConnectionsAreKept(bus, 1000);
-  assert.ok(countFast() > 3000);
-}
-
-// @long
-export async function theConnectionsOfABurstAreClosedFirst(bus) {
-  const [sockets, sendAll] = startCrowd(bus, 150);
-  await sendAll();
-  assert.ok(sockets.opened > 64);
-  await until(() => sockets.open.size <= 64);
-  assert.equal(sockets.open.size, 64);
-  await makeBusy(client, bus);
-  await sendAll();
-  await until(() => sockets.open.size === 0);
-}
-
-export async function aBusyClientTellsRefusalFromDoubt(bus) {
+export async function aPublisherTellsRefusalFromDoubt(bus) {
   const proxy = await startProxy({ retryMs: 0 });
-  const countFast = await makeBusy(proxy.client, bus);
   const publisher = proxy.client.publisher(bus);
-  proxy.requests.length = 0;
   const slow = answer(429, '{"error":"slow","code":"rate_limited","retryAfterMs":1}');
   proxy.faults.push(loseAnswer, answer(502), answer(401), slow);
   for (const inDoubt of [true, true, false])
     await assert.rejects(publisher.pipe('t', [1]), { inDoubt });
   for (const number of [2, 3]) await publisher.pipe('t', [number]);
   assert.deepEqual([keysOf(proxy), await stored(bus)], ['a0 b0 c0 d0 d0 d1', [1, 2, 3]]);
-  assert.deepEqual([countFast(), proxy.requests.at(-1).headers.prefer], [6, 'chained-keys']);
   proxy.close();
   // The first batch may still meet the closed connection.
   await assert.rejects(publisher.pipe('t', [4]));
   await assert.rejects(publisher.pipe('t', [4]), { message: /cannot connect/, inDoubt: false });
 }
 
-// @long
-export async function aBusyClientDoesNotWaitForFakeTimers(bus) {
-  await makeBusy(client, bus);
+export async function publishersDoNotWaitForFakeTimers(bus) {
   globalThis.setTimeout = globalThis.setImmediate = () => ({ unref() {}, refresh() {} });
-  const publisher = client.publisher(bus);
-  for (const number of range(5)) await publisher.pipe('t', [number]);
+  const publishers = range(2).map(() => client.publisher(bus));
+  for (const number of range(5))
+    await Promise.all(publishers.map((each) => each.pipe('t', [number])));
 }
 
 export async function aBatchInDoubtIsResentUnchanged(bus) {
@@ -402,6 +322,34 @@ export async function aPipeJoinsStrings(bus) {
   await publisher.pipe('mixed', interrupted(), { joinMs: HOUR_MS });
   await publisher.flush();
   assert.deepEqual(await stored(bus, 'mixed'), ['a', 'b', 0]);
+}
+
+export async function aPipeEndsNoEventWithinASurrogatePair(bus) {
+  const publisher = client.publisher(bus);
+  const [high, low] = '🎉'.split('');
+  const full = 'x'.repeat((64 << 10) - 3);
+  const cases = [
+    [0, [`a${high}`, `${low}b`], ['a', '🎉b']],
+    [0, [high, '', low + high, low], ['🎉', '🎉']],
+    [0, [`a${high}`, 1, `b${high}`], ['a', high, 1, 'b', high]],
+    [HOUR_MS, [`a${high}`, low, `b${high}`], ['a', `🎉b${high}`]],
+    [HOUR_MS, ['a', full + high, `${low}b`], ['a', full, '🎉b']],
+  ];
+  for (const [index, [joinMs, items, events]] of cases.entries()) {
+    await publisher.pipe(`t${index}`, items, { joinMs });
+    assert.deepEqual(await stored(bus, `t${index}`), events);
+  }
+
+  async function* interrupted() {
+    yield* ['a', `b${high}`];
+    await until(async () => (await stored(bus)).length === 2);
+    await publisher.flush();
+    yield low + high;
+    throw new RangeError('the model has failed');
+  }
+  await assert.rejects(publisher.pipe('t', interrupted(), { joinMs: 20 }), RangeError);
+  const [first, second, ...rest] = await stored(bus);
+  assert.deepEqual([first, second, rest.join('')], ['a', 'b', `🎉${high}`]);
 }
 
 // @long

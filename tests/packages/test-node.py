@@ -131,32 +131,6 @@ class Installed(rig.Case):
         program = self.node("early")
         self.assertEqual((program.wait_exit(), program.out), (0, ["1"]))
 
-    def test_publishers_keep_their_connections_over_https(self):
-        token = self.start_with_tcp()
-        # Without WebAssembly the client stays on node:https. The clock of idle connections is
-        # stopped, so that none expires on a busy machine.
-        write(
-            f"{self.app}/crowd.js",
-            """import tls from 'node:tls';
-            import { Client } from 'headway-client';
-            delete globalThis.WebAssembly;
-            tls.TLSSocket.prototype.setTimeout = function () { return this; };
-            const { connect } = tls;
-            let count = 0;
-            tls.connect = (...options) => (count++, connect(...options));
-            const client = new Client({ caFile: 'cert.pem' });
-            await client.createBus('b', { storage: 'durable' });
-            const publishers = Array.from({ length: 100 }, () => client.publisher('b'));
-            for (let round = 0; round < 6; round++)
-              await Promise.all(publishers.map((each) => each.pipe('t', [1])));
-            console.log(count);""",
-        )
-        program = self.node(
-            "crowd", HEADWAY_ADDRESS=self.daemon.addresses["https"], HEADWAY_TOKEN=token
-        )
-        self.assertEqual(program.wait_exit(), 0)
-        self.assertLessEqual(int(program.out[0]), 101)
-
     @long
     def test_the_example_that_fails_jobs(self):
         self.start_daemon()
@@ -307,15 +281,19 @@ class Installed(rig.Case):
             f"{self.folder}/node_modules",
             ignore=shutil.ignore_patterns("undici"),
         )
+        write(no_wasm := f"{self.folder}/no-wasm.cjs", "delete globalThis.WebAssembly;")
         https = self.daemon.addresses["https"]
-        for folder, address, is_used in (
-            (self.app, "", "true"),
-            (self.app, https, "true"),
-            (self.folder, "", "false"),
+        for folder, options, address, is_used in (
+            (self.app, [], "", "true"),
+            (self.app, [], https, "true"),
+            (self.app, ["--require", no_wasm], "", "false"),
+            (self.folder, [], "", "false"),
         ):
             write(f"{folder}/backlog.mjs", program)
             worker = self.launch(
-                ["node", f"{folder}/backlog.mjs"], HEADWAY_ADDRESS=address, HEADWAY_TOKEN=token
+                ["node", *options, f"{folder}/backlog.mjs"],
+                HEADWAY_ADDRESS=address,
+                HEADWAY_TOKEN=token,
             )
             self.assertEqual(
                 (worker.wait_exit(), worker.out, worker.err), (0, [f"1500 {is_used} false"], [])
@@ -419,37 +397,19 @@ class Publishing(rig.Case):
         self.finish(program)
 
     def test_no_batch_uses_a_connection_that_was_closed_while_the_program_was_blocked(self):
-        self.restart_while_blocked(fast_batches=0)
-
-    def test_no_batch_of_a_busy_client_uses_a_connection_that_was_closed(self):
-        self.restart_while_blocked(fast_batches=300)
-
-    def test_a_busy_client_needs_no_webassembly(self):
-        self.start_daemon()
-        code = """performance.now = () => 0;
-            const publisher = client.publisher('b');
-            for (const number of range(400)) await publisher.pipe('t', [number]);"""
-        self.finish(self.node(code, NODE_OPTIONS="--jitless"))
-
-    def restart_while_blocked(self, fast_batches):
         self.start_daemon().call("PUT", "/bus/b", {"storage": "durable"})
         program = self.node(
             """import { existsSync, writeSync } from 'node:fs';
-            import { subscribe } from 'node:diagnostics_channel';
             const impatient = new client.constructor({ retryMs: 0 });
             const publishers = range(300).map(() => impatient.publisher('b'));
             const sendAll = () => Promise.all(publishers.map((each) => each.pipe('t', [1])));
-            let [rounds, fast] = [1, 0];
-            subscribe('undici:request:trailers', () => fast++);
             await sendAll();
-            for (; fast < Number(process.env.FAST_BATCHES); rounds++) await sendAll();
             writeSync(1, 'blocked\\n');
             const cell = new Int32Array(new SharedArrayBuffer(4));
             do Atomics.wait(cell, 0, 0, 200); while (!existsSync(process.env.RESTARTED));
             await sendAll();
-            assert.equal((await stored()).length, 300 * (rounds + 1));""",
+            assert.equal((await stored()).length, 600);""",
             RESTARTED=f"{self.folder}/restarted",
-            FAST_BATCHES=str(fast_batches),
         )
         program.wait_lines(1)
         self.daemon.restart(signal.SIGKILL)
@@ -585,6 +545,7 @@ def add_case(file, name, is_long):
 
 for file in (
     "node-cases.mjs",
+    "node-courier-cases.mjs",
     "node-publisher-cases.mjs",
     "node-start-cases.mjs",
     "node-stream-cases.mjs",
