@@ -192,7 +192,10 @@ class Proxy:
         body = reader.read(int(headers.get("content-length", 0)))
         if len(body) < int(headers.get("content-length", 0)):
             return None
-        request = Seen(number, first, headers, json.loads(body or "null"))
+        if headers.get("content-type") == "application/x-ndjson":
+            request = Seen(number, first, headers, [*map(json.loads, body.splitlines())])
+        else:
+            request = Seen(number, first, headers, json.loads(body or "null"))
         with self.lock:
             self.requests.append(request)
             rule = next(

@@ -274,7 +274,7 @@ class Blocking(flavors.Case):
         for number in range(3):
             self.call(self.publisher.send, "t", number)
             wait_for(lambda: len(self.stored()) > number, "the event")
-        self.enterContext(unittest.mock.patch("headway._outbox.BATCH_INTERVAL", HOUR))
+        self.enterContext(unittest.mock.patch("headway._outbox.BATCH_INTERVAL", 1e9))
         self.call(self.publisher.pipe, "t", [3])
         self.call(self.publisher.send, "t", 4)
         time.sleep(0.05)
@@ -327,6 +327,24 @@ class Blocking(flavors.Case):
         self.assertTrue(
             self.stored() == ["a", "bc", 0, "de", {"n": 1}, None, 2 * half, "f", 3 * half, "g"]
         )
+
+    def test_no_event_ends_within_a_surrogate_pair(self):
+        high, low, whole = "\ud83c", "\udf89", "\U0001f389"
+        full = "x" * (64 << 10)
+        for topic, join, items, expected in (
+            ("a", None, [f"a{high}", low, high, f"{low}b", ""], ["a", whole, f"{whole}b", ""]),
+            ("b", HOUR, [f"a{high}", low, high, low, "b"], ["a", f"{whole}{whole}b"]),
+            ("c", HOUR, ["a", full + high, low], ["a", full, whole]),
+            ("d", None, [f"a{high}", 1, high], ["a", high, 1, high]),
+            ("e", HOUR, ["a", "b", high], ["a", f"b{high}"]),
+        ):
+            self.call(self.publisher.pipe, topic, items, join=join)
+            self.assertTrue(self.stored(topic) == expected, topic)
+        piping, feed = self.begin_pipe("t", "a", "b", high, join=HOUR)
+        self.call(self.publisher.flush)
+        feed.give(low, END)
+        piping.result(PATIENCE)
+        self.assertEqual(self.stored(), ["a", "b", whole])
 
     def test_joined_text_goes_out_while_the_iterable_blocks(self):
         slow = self.begin_pipe("slow", "a", "b", join=HOUR)

@@ -15,7 +15,7 @@ import ssl
 import urllib.parse
 import urllib.request
 
-from ._protocol import Answer, is_error_of_headwayd, to_error
+from ._protocol import NDJSON, Answer, is_error_of_headwayd, to_error
 from ._types import Error
 
 UNIX_SCHEME = "http+unix:"
@@ -126,7 +126,8 @@ def _is_from_headwayd(answer: Answer) -> bool:
     is_head = not answer.body and answer.headers.get("content-length", "0") != "0"
     if answer.status < 300 or is_head:
         kind = answer.headers.get("content-type", "")
-        return answer.status == 204 or kind.startswith(("application/json", "text/event-stream"))
+        own_kinds = "application/json", "text/event-stream", NDJSON
+        return answer.status == 204 or kind.startswith(own_kinds)
     return is_error_of_headwayd(to_error(answer))
 
 
@@ -207,7 +208,7 @@ class Endpoint:
             # Traefik, for example, has no route while a container is replaced.
             error = to_error(Answer(503, answer.headers, b""))
             error.args = (f"a proxy has answered with 404 in place of headwayd at {self.address}",)
-            raise error
+            raise error from to_error(answer)
         error = to_error(answer)
         if answer.status == 401 and "Authorization" not in self.headers:
             error.args = (

@@ -173,10 +173,3 @@ class Starts:
             self.place()
             request.deadline += time.monotonic() - began
         return send(request)
-
-    async def send_batch_async(self, pool: AsyncPool, request: Request) -> Answer:
-        if self.unplaced:
-            began = time.monotonic()
-            await self.place_async(pool)
-            request.deadline += time.monotonic() - began
-        return await pool.send(request)

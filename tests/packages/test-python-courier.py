@@ -1,0 +1,155 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""The publishers of an AsyncClient share requests to `POST /batches`."""
+import asyncio
+import json
+import unittest.mock
+
+import python_flavors as flavors
+import rig
+from rig import PATIENCE, wait_for
+
+from headway import _courier, _pipes
+
+
+class Sharing(flavors.Asyncio):
+    def setUp(self):
+        super().setUp()
+        self.buses = [f"{self.bus}.{number}" for number in range(3)]
+
+    def begin_pipes(self, *items):
+        """Pipes one item to each bus, all in one turn of the event loop. Returns the tasks."""
+
+        def start():
+            pipes = [self.client.publisher(bus).pipe("t", [x]) for bus, x in zip(self.buses, items)]
+            return [*map(asyncio.ensure_future, pipes)]
+
+        return self.call(start)
+
+    def outcomes(self, tasks):
+        return self.call(lambda: asyncio.gather(*tasks, return_exceptions=True))
+
+    def pipe_all(self, *items):
+        return self.outcomes(self.begin_pipes(*items))
+
+    def stored(self):
+        return [
+            [event.data for event in self.direct.history(bus)]
+            if self.direct.position(bus) != "0"
+            else []
+            for bus in self.buses
+        ]
+
+    def shared(self):
+        return self.proxy.seen("POST .*/batches")
+
+    def lone(self):
+        return self.proxy.seen("POST .*/events")
+
+    def answer_in_part(self, *results):
+        """Begins the answer to the first shared request, which the proxy has dropped."""
+        wait_for(self.shared, "the request")
+        text = "".join(json.dumps(result) + "\n" for result in results)
+        head = "HTTP/1.1 200 OK\r\nContent-Type: application/x-ndjson\r\nTransfer-Encoding: chunked"
+        connection = self.proxy.sockets[self.shared()[0].connection - 1]
+        connection.sendall(f"{head}\r\n\r\n{len(text):x}\r\n{text}\r\n".encode())
+
+    def test_a_refusal_of_the_route_is_remembered(self):
+        unknown = json.dumps({"error": "no such route", "code": "not_found"})
+        refusals = [(status, {}, "<html>") for status in (200, 302, 401, 403, 404, 405, 413)]
+        for count, refusal in enumerate([*refusals, (404, {}, unknown)], 1):
+            self.client = self.connect(retry_for=0)
+            self.call(self.client.create_bus, self.bus)  # so it knows that headwayd is there
+            self.proxy.spoil("/batches", refusal)
+            for _ in range(2):
+                self.assertEqual(self.pipe_all(1, 2, 3), [None] * 3, refusal)
+            self.assertEqual(len(self.shared()), count, refusal)
+        self.assertEqual(self.stored(), [[1] * 16, [2] * 16, [3] * 16])
+        keys = {request.headers["idempotency-key"] for request in self.lone()}
+        self.assertLess({line["key"] for request in self.shared() for line in request.body}, keys)
+
+    def test_a_refusal_is_forgotten(self):
+        self.enterContext(unittest.mock.patch.object(_courier, "REFUSAL_SECONDS", 0))
+        self.proxy.spoil("/batches", (403, {}, ""), 2)
+        self.assertEqual(self.pipe_all(1, 2) + self.pipe_all(3, 4), [None] * 4)
+        self.assertEqual((len(self.shared()), self.stored()), (2, [[1, 3], [2, 4], []]))
+
+    def test_a_missing_result_holds_up_no_other_publisher(self):
+        self.proxy.spoil("/batches", "silence")
+        slow, good, refused = self.begin_pipes(1, 2, 3)
+        refusal = {"error": "no", "code": "not_authorized", "index": 0}
+        self.answer_in_part({"lastId": 1, "line": 2}, {**refusal, "status": 403, "line": 3})
+        nothing, error = self.outcomes([good, refused])
+        self.assertEqual((nothing, error.status, error.in_doubt), (None, 403, False))
+        self.assertEqual(error.details, refusal)
+        self.call(self.client.publisher(self.bus).pipe, "t", [4])
+        self.assertFalse(slow.done())
+        self.proxy.cut()
+        self.assertEqual((self.outcomes([slow]), self.stored()), ([None], [[1], [], []]))
+        self.assertEqual(
+            self.lone()[-1].headers["idempotency-key"], self.shared()[0].body[0]["key"]
+        )
+
+    def test_each_batch_has_its_own_deadline(self):
+        def start():
+            tasks = []
+            for bus, timeout in zip(self.buses, [0.5, 3600]):
+                self.client._settings.timeout = timeout  # as if the batches were of different ages
+                tasks.append(asyncio.ensure_future(self.client.publisher(bus).pipe("t", [1])))
+            return tasks
+
+        self.proxy.spoil("/batches", "silence")
+        hasty, patient = self.call(start)
+        self.assertTrue(self.outcomes([hasty])[0].in_doubt)
+        self.answer_in_part({"lastId": 1, "line": 2})
+        self.assertEqual((self.outcomes([patient]), self.lone()), ([None], []))
+
+    def test_new_subscriptions_are_placed_first(self):
+        self.enterContext(unittest.mock.patch("headway._starts.WAIT_MAX", PATIENCE))
+        events = self.client.subscribe(self.buses[1])
+        self.addCleanup(self.call, events.aclose)
+        self.pipe_all(1, 2)
+        self.direct.publish(self.buses[1], "t", "later")
+        self.assertEqual((self.call(anext, events).data, len(self.shared())), (2, 1))
+
+    def test_a_lone_or_large_batch_uses_the_route_of_its_bus(self):
+        large = "x" * _courier.SHARED_BATCH_BYTES
+        self.pipe_all(1)
+        self.pipe_all(2, large)
+        self.assertEqual((self.shared(), self.stored()), ([], [[1, 2], [large], []]))
+
+
+class ForwardProxy(flavors.ForwardProxy, Sharing):
+    pass
+
+
+class Windows(unittest.TestCase):
+    def find_ends(self, starts, delay=0.001):
+        """Returns the ends of the first five windows of each pipe, for timers that are late."""
+        ends = []
+        for n_others, now in enumerate(starts):
+            pipe = _pipes.AlignedPipe("t", 0.05, {}, n_others)
+            ends.append([])
+            for _ in range(5):
+                pipe.begin_window(now)
+                self.assertTrue(now < pipe.due <= now + 0.05)
+                ends[-1].append(pipe.due)
+                now = pipe.due + delay
+        return ends
+
+    def count_phases(self, ends):
+        return len({round(end * 10_000) % 500 for each in ends for end in each})
+
+    def test_pipes_that_start_at_any_time_share_a_few_phases(self):
+        ends = self.find_ends([1000.0001 + number * 0.0037 for number in range(200)])
+        self.assertEqual(self.count_phases(ends), _pipes.PHASES)
+
+    def test_only_many_pipes_that_start_together_are_spread(self):
+        self.assertEqual(self.count_phases(self.find_ends([1000.0001] * 10)), 1)
+        self.assertEqual(self.count_phases(self.find_ends([1000.0001] * 200)), _pipes.PHASES)
+
+    def test_a_late_timer_keeps_the_phase(self):
+        self.assertEqual(self.find_ends([1000.0001], 0.04), self.find_ends([1000.0001]))
+
+
+if __name__ == "__main__":
+    rig.main()
