@@ -102,14 +102,14 @@ export async function thePipesOfABusyClientEndTheirWindowsInPhases(bus) {
   const first = windows.splice(0);
   assert.deepEqual(
     first.map(({ ms }) => ms / windowMs),
-    [1, 0.75, 0.5, 0.25],
+    [1, 0.5],
   );
   for (const [index, { end }] of first.entries()) {
     end();
-    await until(async () => (await countEvents()) === 250 + 50 * index);
+    await until(async () => (await countEvents()) === 300 + 100 * index);
   }
   // A window in which no pipe has got a string is the last one.
-  assert.equal(windows.length, 4);
+  assert.equal(windows.length, 2);
   for (const { end } of windows.splice(0)) end();
   assert.equal(windows.length, 0);
 }

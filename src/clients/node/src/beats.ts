@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 // Ends the joining windows of a client's pipes together, so that their events share a request and a
 // commit. Each event of a request waits while headwayd handles the others, so the pipes of a busy
-// client are spread over a few phases, whose windows end at different times.
+// client are spread over phases, whose windows end at different times.
 import { TURN_INTERVAL_MS } from './turns.js';
 
-const PHASES_MAX = 4;
+/** Each phase costs a request and a commit for each window, and further ones save less delay. */
+const PHASES_MAX = 2;
 /** A further phase begins when each has this many pipes. */
 const PHASE_PIPES = 32;
 /** A timer can fire this much before its time on the clock of `performance.now()`. */
