@@ -75,7 +75,6 @@ typedef enum
 
   /* Only a request has these. */
   HW_STORAGE_PERSISTENT, /* one of the last two, as the setting `storage` says */
-  HW_STORAGE_PREVIOUS,   /* persistent, but a closed bus of that name returns with its options */
   HW_STORAGE_LOCAL,      /* durable, even if the cluster has a bus of that name */
 } HwStorage;
 

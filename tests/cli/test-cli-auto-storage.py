@@ -45,22 +45,33 @@ class Moving(RunCase):
         self.assertEqual(self.storage(), "memory")
 
     def test_it_expires_until_somebody_chooses_its_options(self):
+        self.headway("pub", "b", "t", "1")
         self.headway("pub", "b", "t", "1", "--in=1d")
         self.assertEqual(self.describe()["expireSeconds"], 7 * 86400)
         self.headway("set", "b", "--storage=durable")
         self.assertNotIn("expireSeconds", self.describe())
 
-    def test_a_scheduled_event_or_a_worker_brings_back_a_closed_queue(self):
-        self.headway("create", "b", "--queue", "--keep-bytes=500M")
+    def test_a_bus_that_is_created_for_a_scheduled_event_does_not_expire(self):
+        self.headway("pub", "b", "t", "1", "--in=1d")
+        self.assertEqual(self.storage(), "durable")
+        self.assertNotIn("expireSeconds", self.describe())
+
+    def test_only_a_request_for_nothing_but_persistence_brings_back_a_closed_queue(self):
         for connection in [], [f"--http={self.unix_url}"]:
-            for command in ["pub", "b", "t", "1", "--in=1h"], ["group", "create", "b", "g"]:
-                self.headway("close", "b")
-                self.headway(*connection, *command)
-                info = self.describe()
-                self.assertEqual((info["whenFull"], info["keepBytes"]), ("refuse", 500 << 20))
-        self.headway("close", "b")
-        self.headway("create", "b", "--queue")
-        self.assertEqual(self.describe()["keepBytes"], 128 << 20)
+            for command, expected in [
+                (["pub", "b", "t", "1", "--in=1h"], ("refuse", 500 << 20)),
+                (["create", "b", "--storage=persistent"], ("refuse", 500 << 20)),
+                (["create", "b", "--storage=persistent", "--keep-bytes=2M"], ("drop", 2 << 20)),
+                (["create", "b", "--storage=durable"], ("drop", 32 << 20)),
+                (["group", "create", "b", "g"], ("refuse", 128 << 20)),
+            ]:
+                with self.subTest(connection=connection, command=command):
+                    self.headway("create", "b", "--queue", "--keep-bytes=500M")
+                    self.headway("close", "b")
+                    self.headway(*connection, *command)
+                    info = self.describe()
+                    self.headway("close", "b")
+                    self.assertEqual((info.get("whenFull", "drop"), info["keepBytes"]), expected)
 
 
 if __name__ == "__main__":
