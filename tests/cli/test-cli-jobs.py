@@ -451,6 +451,17 @@ class Commands(JobCase):
         events = self.run_headway("log", "b", "--json")[0].splitlines()
         self.assertEqual([json.loads(each)["topic"] for each in events], ["a.1", "a.2"] * 2)
 
+    def test_a_refused_topic_is_accepted_once_it_has_a_group(self):
+        self.run_headway("group", "create", "b", "g", "a.*", status=1)
+        self.run_headway("create", "b", "--queue")
+        self.run_headway("group", "create", "b", "g", "a.*")
+        self.run_headway("pub", "b", "a.1", "1")
+        said = self.run_headway("pub", "b", "new", "2", status=1)[1]
+        self.assertIn("create its group first", said)
+        self.run_headway("group", "create", "b", "h", "new")
+        self.run_headway("pub", "b", "new", "2")
+        self.assertEqual(self.run_headway("work", "b", "h", "--until-empty", "--", "cat")[0], "2\n")
+
     def test_a_worker_does_not_repeat_the_jobs_of_a_deleted_group(self):
         self.run_headway("pub", "b", "t", "1")
         work = "work", "b", "g", "--until-empty"

@@ -116,13 +116,14 @@ class Wait(Case):
             del self.env["HEADWAY_TOKEN"]
         self.assertIn("1 job has failed", said)
 
-    def test_closing_the_bus_does_not_fail_a_drain(self):
+    def test_closing_the_bus_fails_a_drain(self):
         self.publish("t")
         self.run_headway("group", "create", "q", "g", "--retry-delay=1h")
         worker = self.start("work", "q", "g", "--until-empty", "--", "false")
         self.wait(lambda: self.run_headway("jobs", "q", "--state=retrying", "--json")[0])
         self.run_headway("close", "q")
-        self.assertEqual(worker.wait_exit(), 0)
+        self.assertEqual(worker.wait_exit(), 1)
+        worker.wait_error('bus "q" was closed')
 
     def test_pub_fails_for_a_result_that_is_no_longer_kept(self):
         self.run_headway("set", "q", "--keep-bytes=1M")

@@ -5,6 +5,7 @@
 import json
 import os
 import signal
+import subprocess
 import sys
 import time
 
@@ -258,6 +259,41 @@ class Work(Case):
         self.assertEqual(worker.wait_exit(), 1)
         self.assertIn("did not receive the last results", worker.err[-1])
 
+    def test_a_signal_fails_a_drain(self):
+        self.publish(2)
+        worker = self.hold("--until-empty")
+        worker.wait_lines(1)
+        worker.process.terminate()
+        worker.wait_error("waiting for 1 running job")
+        self.let_go()
+        self.assertEqual((worker.wait_exit(), self.counts()), (1, {"done": 1, "waiting": 1}))
+        worker.wait_error("may have unfinished jobs")
+
+    def test_a_closed_pipe_fails_a_drain(self):
+        self.publish(1)
+        reader, writer = os.pipe()
+        os.close(reader)
+        with open(writer, "wb") as output:
+            worker = subprocess.run(
+                [os.environ["HEADWAY"], "work", "jobs", "g", "--until-empty", "--", "yes"],
+                stdout=output,
+                stderr=subprocess.PIPE,
+                env=self.env,
+                timeout=60,
+            )
+        self.assertEqual(worker.returncode, 1)
+        self.assertIn(b"may have unfinished jobs", worker.stderr)
+
+    def test_a_new_bus_of_the_same_name_does_not_make_a_drain_succeed(self):
+        self.publish(2)
+        worker = self.hold("--until-empty")
+        worker.wait_lines(1)
+        self.run_headway("close", "jobs")
+        self.run_headway("group", "create", "jobs", "g")
+        self.let_go()
+        self.assertEqual(worker.wait_exit(), 1)
+        worker.wait_error('bus "jobs" was closed')
+
     def test_restart_repeats_nothing(self):
         self.publish(2)
         worker = self.hold("--until-empty")
@@ -377,8 +413,10 @@ class Work(Case):
         self.run_headway("create", "small", "--ring-size=2", "--ring-max-bytes=4K")
         self.drain(bus="small")
         self.publish(100, "small")
-        out, err = self.drain(bus="small")
+        out, err = self.drain(bus="small", status=1)
         self.assertIn(f"{100 - len(out.split())} jobs were lost", err)
+        self.drain(bus="small")
+        self.run_headway("wait", "small")
 
     def test_info_delete_and_close(self):
         self.drain()
