@@ -189,7 +189,8 @@ class Jobs(TableCase):
         self.headway("pub", "q", "t", "1")
         program = (
             "import headway\ndef pick_codec(job): {}['codec']\n"
-            "headway.Client().work('q', 'g', pick_codec, attempts=1, until_empty=True)"
+            "try: headway.Client().work('q', 'g', pick_codec, attempts=1, until_empty=True)\n"
+            "except headway.JobFailed: pass"
         )
         package = os.path.join(os.path.dirname(__file__), "../../src/clients/python")
         subprocess.run(

@@ -25,11 +25,19 @@ async function fill(bus, values, groupOptions = {}) {
 /** Runs one job for each function, and returns the jobs as headwayd describes them. */
 async function outcomesOf(bus, handlers) {
   const ids = await fill(bus, [...handlers.keys()], { attempts: 1 });
-  await client.work(bus, 'g', (job) => handlers[job.data](job), {
-    concurrency: handlers.length,
-    untilEmpty: true,
-  });
-  return client.listJobs(bus, { ids });
+  const options = { concurrency: handlers.length, untilEmpty: true };
+  const countFailed = (promise) =>
+    promise.then(
+      () => 0,
+      (error) => (error instanceof JobFailed ? error.count : Promise.reject(error)),
+    );
+  const counts = [
+    await countFailed(client.work(bus, 'g', (job) => handlers[job.data](job), options)),
+    await countFailed(client.waitUntilEmpty(bus)),
+  ];
+  const jobs = await client.listJobs(bus, { ids });
+  assert.deepEqual(counts, Array(2).fill(jobs.filter((job) => job.state === 'failed').length));
+  return jobs;
 }
 
 /** Calls `test` with a client of a server that answers with `listener`. */
@@ -136,7 +144,10 @@ export async function aHandlerThatReturnsAfterItsAbortIsNotDone(bus) {
     await aborted;
     return 'partial';
   }
-  await client.work(bus, 'g', handle, { concurrency: 2, untilEmpty: true });
+  await assert.rejects(client.work(bus, 'g', handle, { concurrency: 2, untilEmpty: true }), {
+    code: 'job_failed',
+    count: 1,
+  });
   const jobs = await client.listJobs(bus, { ids: [cancelled, late] });
   assert.deepEqual(
     jobs.map((job) => job.state),

@@ -248,7 +248,8 @@ class Installed(rig.Case):
               const client = new Client({ onWarning() {} });
               await client.createBus('q', { queue: true });
               await client.publish('q', 't', 1);
-              await client.work('q', 'g', () => { throw new imported.PermanentFailure('no'); }, { untilEmpty: true, retryMs: 1 });
+              await client.work('q', 'g', () => { throw new imported.PermanentFailure('no'); }, { untilEmpty: true, retryMs: 1 })
+                .catch((error) => { if (!(error instanceof JobFailed)) throw error; });
               const error = await new imported.Client().wait('q', 1).catch((error) => error);
               console.log(Client === imported.Client, error instanceof JobFailed, (await client.listJobs('q'))[0].attempts);
             });""",

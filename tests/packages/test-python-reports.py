@@ -401,7 +401,8 @@ class Workers(flavors.Case):
 
         seen = []
         self.handle(lambda _: self.direct.publish(self.bus, "*"))
-        self.call(self.direct.work, self.bus, "g", work, until_empty=True)
+        with self.assertRaises(headway.JobFailed):
+            self.call(self.direct.work, self.bus, "g", work, until_empty=True)
         self.assertEqual(seen, [1, 2])
 
     def test_a_handler_that_waits_does_not_hold_up_the_cancellation_of_a_job(self):

@@ -48,6 +48,12 @@ class Case(rig.Case):
     def arguments(self):
         return []
 
+    def count_failed(self, handler, **options):
+        """Works until the group is empty, and returns the number of failed jobs in the error."""
+        with self.assertRaises(headway.JobFailed) as caught:
+            self.client.work("q", "g", handler, until_empty=True, **options)
+        return caught.exception.count
+
     def refusal(self, function, *arguments, **keywords):
         with self.assertRaises(headway.Error) as caught:
             function(*arguments, **keywords)
@@ -232,7 +238,7 @@ class Calls(Case):
         wait_for(lambda: len(self.client.history("q")) == 4)
 
     def test_operations_on_jobs(self):
-        self.queue(1, 2, 3, attempts=1, topics="t")
+        self.queue(1, 2, 3, attempts=1, types="message")
         self.assertRaises(TimeoutError, self.client.wait_until_empty, "q", timeout=0)
         self.assertEqual(
             (self.client.list_jobs("q", []), self.refusal(self.client.cancel_jobs, "q", []).status),
@@ -243,7 +249,10 @@ class Calls(Case):
             (400, 1),
         )
         self.assertEqual(self.refusal(self.client.wait, "q", 1).state, "cancelled")
-        self.client.work("q", "g", lambda job: 6 // (job.data - 2), until_empty=True)
+        self.assertEqual(self.count_failed(lambda job: 6 // (job.data - 2)), 1)
+        self.assertEqual(self.refusal(self.client.wait_until_empty, "q").count, 1)
+        with self.assertRaisesRegex(headway.JobFailed, '1 job of bus "q" has failed'):
+            asyncio.run(headway.AsyncClient().wait_until_empty("q", group="g"))
         self.assertIn("ZeroDivisionError", self.refusal(self.client.wait, "q", 2).reason)
         self.assertEqual(
             [job["id"] for job in self.client.list_jobs("q", states=["failed", "done"])], [2, 3]
@@ -252,7 +261,7 @@ class Calls(Case):
             (self.client.wait("q", 3), self.client.retry_jobs("q", states="failed")), (6, 1)
         )
         self.assertEqual(
-            self.refusal(self.client.wait, "q", self.client.publish("q", "no.job")).code,
+            self.refusal(self.client.wait, "q", self.client.publish("q", "t", type="no-job")).code,
             "not_found",
         )
         self.client.work("q", "other", lambda job: "second", until_empty=True, topics="t")
@@ -874,7 +883,7 @@ class Workers(Case):
                 raise (ValueError if job.data == "implicit" else headway.PermanentFailure)("no")
 
         self.queue("named", "implicit", "suppressed", "deliberate", attempts=1)
-        self.client.work("q", "g", handle, until_empty=True)
+        self.assertEqual(self.count_failed(handle), 4)
         causes = "; caused by ExceptionGroup: both (2 sub-exceptions); caused by KeyError: 'a'; caused by OSError: b"
         self.assertEqual(
             [self.job(number)["reason"] for number in range(1, 5)],
@@ -896,7 +905,7 @@ class Workers(Case):
 
         self.queue(True, False)
         with self.assertLogs("headway") as logs:
-            self.client.work("q", "g", handle, until_empty=True)
+            self.assertEqual(self.count_failed(handle), 2)
         self.assertIn("job 1 failed and will not be retried: no", logs.output[0])
         for number in 1, 2:
             self.assertRegex(
@@ -909,7 +918,7 @@ class Workers(Case):
             deep = [deep]
         results = ["x" * 65534, deep, "x" * 65535, "small"]
         self.queue(*range(4))
-        self.client.work("q", "g", lambda job: results[job.data], concurrency=4, until_empty=True)
+        self.assertEqual(self.count_failed(lambda job: results[job.data], concurrency=4), 2)
         self.assertEqual(
             [self.job(number)["state"] for number in range(1, 5)],
             ["done", "failed", "failed", "done"],
@@ -931,7 +940,7 @@ class Workers(Case):
             raise errors[job.data]
 
         self.queue(*range(4), attempts=1)
-        self.client.work("q", "g", handle, until_empty=True)
+        self.assertEqual(self.count_failed(handle), 4)
         for number, text in enumerate(
             ["ValueError: a b", "xxx", "Unprintable", "PermanentFailure"], 1
         ):
@@ -1075,7 +1084,8 @@ class Workers(Case):
             ctypes.PyDLL(None).usleep(300_000)
 
         self.queue(1, attempts=1)
-        with self.assertLogs("headway") as logs:
+        # The job has failed if headwayd has noticed the end of its lease before its outcome came.
+        with self.assertLogs("headway") as logs, contextlib.suppress(headway.JobFailed):
             self.client.work("q", "g", hold, lease=0.2, until_empty=True)
         self.assertRegex("\n".join(logs.output), "job 1 may run twice.*raise lease")
 
@@ -1201,7 +1211,7 @@ class Workers(Case):
         self.client.create_group("b", "g")
         for _ in range(30):
             self.client.publish("b", "t", "x" * 10000)
-        with self.assertLogs("headway") as logs:
+        with self.assertLogs("headway") as logs, self.assertRaisesRegex(headway.Error, "lost"):
             self.client.work("b", "g", lambda job: None, until_empty=True)
         self.assertRegex(logs.output[-1], r"has lost \d+ jobs")
 

@@ -523,7 +523,7 @@ class Scenarios(rig.Case):
             [("running", 1)] * 4,
         )
         self.proxy.cut()
-        driver.value(tag)
+        self.assertEqual(driver.error(tag)["code"], "job_failed")
         self.assertEqual(
             [self.job(number)["state"] for number in range(1, 5)], ["done"] + ["failed"] * 3
         )
@@ -698,7 +698,9 @@ class Scenarios(rig.Case):
             self.proxy.spoil('"results?":', fault)
             self.proxy.spoil("/nack", fault)
         driver = self.drive()
-        driver.value(driver.work(untilEmpty=True))
+        # A loop of libheadway only hands out jobs, and does not judge their outcomes.
+        ending = "error" if "package" in self.features else "done"
+        driver.outcome(driver.work(untilEmpty=True), ending)
         self.assertEqual(
             (self.job(1)["state"], self.job(2)["result"], len(driver.reports("started"))),
             ("failed", 7, 2),
@@ -1037,6 +1039,58 @@ class Scenarios(rig.Case):
         }
         self.assertEqual(connections["parent"], connections["before"])
         self.assertFalse(connections["child"] & connections["parent"])
+
+    # Working until the group is empty
+
+    @uses("package")
+    def test_until_empty_fails_while_the_group_has_failed_jobs(self):
+        self.queue({"raise": "permanent"}, {}, {"raise": "permanent"})
+        driver = self.drive()
+        for _ in "this run", "an earlier run":
+            error = driver.error(driver.work(untilEmpty=True))
+            self.assertEqual(error["code"], "job_failed")
+            self.assertIn('2 jobs of bus "q" have failed', error["message"])
+        driver.value(driver.work(bus="other", untilEmpty=True))
+
+    @uses("package")
+    def test_until_empty_fails_after_a_signal(self):
+        self.queue({"hold": True}, {})
+        driver = self.drive()
+        tag = driver.work(untilEmpty=True)
+        driver.expect("started")
+        driver.signal(signal.SIGTERM)
+        driver.wait_error("waiting for 1 running job")
+        driver.send("finish", id=1)
+        self.assertEqual(driver.error(tag)["code"], "stopped")
+        self.assertEqual([self.job(number)["state"] for number in (1, 2)], ["done", "waiting"])
+
+    @uses("package")
+    def test_until_empty_returns_when_the_program_stops_it(self):
+        self.queue({}, paused=True)
+        driver = self.drive()
+        tag = driver.work(untilEmpty=True, ownStop=True)
+        wait_for(lambda: self.proxy.seen("/take"), "a take")
+        driver.send("stop")
+        driver.value(tag)
+
+    @uses("package")
+    def test_until_empty_fails_when_the_bus_is_closed(self):
+        self.queue({}, paused=True)
+        driver = self.drive()
+        tag = driver.work(untilEmpty=True)
+        wait_for(lambda: self.proxy.seen("/take"), "a take")
+        self.daemon.call("DELETE", "/bus/q")
+        self.assertEqual(driver.error(tag)["code"], "closed")
+
+    @uses("package")
+    def test_until_empty_fails_when_jobs_were_lost(self):
+        self.daemon.call("PUT", "/bus/q", {"ringSize": 16, "ringMaxBytes": 65536})
+        self.daemon.call("PUT", GROUP, {})
+        for _ in range(30):
+            self.post({"padding": "x" * 10000})
+        driver = self.drive()
+        self.assertEqual(driver.error(driver.work(untilEmpty=True))["code"], "jobs_lost")
+        driver.value(driver.work(untilEmpty=True))
 
     # The queue and the group of a worker
 

@@ -5,23 +5,37 @@ import type { JobInfo, JobState } from './types.js';
 
 export { hasCode, HeadwayError };
 
-/** The job that `wait()` awaited has failed for good, was cancelled, or has an unknown outcome. */
+/**
+ * The job that `wait()` awaited has failed for good, was cancelled, or has an unknown outcome.
+ * `waitUntilEmpty()` and a worker with `untilEmpty` throw it if failed jobs remain.
+ */
 export class JobFailed extends HeadwayError {
   override name = 'JobFailed';
   readonly state: JobState;
   /** Why the last attempt has failed. */
   readonly reason?: string;
+  /** The number of jobs that this error is about. */
+  readonly count: number;
 
-  constructor(job: JobInfo) {
+  constructor(job: Partial<JobInfo> & { state: JobState }, message?: string, count = 1) {
     const outcome = { failed: 'has failed', cancelled: 'was cancelled' }[job.state as string];
     super(
       'job_failed',
-      `job ${job.id} of group "${job.group}" ${outcome ?? 'has an unknown outcome'}` +
-        (job.reason ? `: ${job.reason}` : ''),
+      message ??
+        `job ${job.id} of group "${job.group}" ${outcome ?? 'has an unknown outcome'}` +
+          (job.reason ? `: ${job.reason}` : ''),
     );
     this.state = job.state;
     this.reason = job.reason;
+    this.count = count;
   }
+}
+
+export function refuseFailed(bus: string, count: number): void {
+  if (count === 0) return;
+  const [jobs, have] = count === 1 ? ['job', 'has'] : ['jobs', 'have'];
+  const message = `${count} ${jobs} of bus "${bus}" ${have} failed; see "headway jobs ${bus}"`;
+  throw new JobFailed({ state: 'failed' }, message, count);
 }
 
 /** Thrown by a handler to fail its job without further attempts. */

@@ -45,6 +45,7 @@ class Taker:
         self, group: Group, leases: Leases, terms: Terms, on_jobs: Callable[[], None]
     ) -> None:
         self.group, self.leases, self.terms, self.on_jobs = group, leases, terms, on_jobs
+        self.has_loss = False  # headwayd has reported lost jobs
         self.poll_ms = LONG_POLL_MS if terms.can_hang_up else SHORT_POLL_MS
         self.connection = connect(group.endpoint)
         self.should_stop = leases.owner.should_stop
@@ -159,6 +160,7 @@ class Taker:
 
     def _accept(self, answer: Json) -> None:
         group, leases = self.group, self.leases
+        self.has_loss |= bool(answer.get("lost") or answer.get("lostUnknown"))
         if answer.get("lost"):
             log.warning(
                 'group "%s" of bus "%s" has lost %s jobs', group.name, group.bus, answer["lost"]
