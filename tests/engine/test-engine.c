@@ -222,6 +222,41 @@ test_durable_needs_a_rule (void)
   g_assert_error (sandboxed.error, HW_ERROR, HW_ERROR_INVALID_OPTION);
 }
 
+/* @rules: a counter for each verb. */
+static void
+count_decision (
+  gconstpointer rules, const char *const *names, HwVerb verb, const char *bus, HwReach *reach)
+{
+  ((guint *) rules)[verb]++;
+  *reach = (HwReach){ .is_all = verb == HW_VERB_SUBSCRIBE || g_str_equal (bus, "a") };
+}
+
+static void
+test_rights_are_decided_on_demand (void)
+{
+  g_auto (TestTable) f = { 0 };
+  g_auto (TestAnswer) answer = { 0 };
+  HwCaller caller = { .uid = 7, .standing = hw_standing_new (g_strsplit ("uid:7", " ", -1)) };
+  guint counts[HW_N_VERBS] = { 0 };
+
+  test_table_set_up (&f, FALSE);
+  hw_engine_set_rules (f.table, count_decision, counts);
+  for (guint i = 0; i < 8; i++)
+    g_assert_cmpint (hw_engine_check_topic (f.table, &caller, HW_VERB_PUBLISH,
+                                            i % 4 < 2 ? "a" : "b", "t", NULL),
+                     ==, i % 4 < 2);
+  g_assert_cmpuint (counts[HW_VERB_PUBLISH], ==, 4);
+  g_assert_cmpuint (counts[HW_VERB_SUBSCRIBE], ==, 0);
+
+  /* Nobody asks whether the caller could create a bus that is open. */
+  test_table_must_create (&f, "c");
+  hw_engine_ensure (f.table, &caller, "c", f.now, test_on_ready, &answer);
+  g_assert_no_error (answer.error);
+  g_assert_cmpuint (answer.n_calls, ==, 1);
+  g_assert_cmpuint (counts[HW_VERB_MANAGE], ==, 0);
+  hw_standing_unref (caller.standing);
+}
+
 static void
 on_handler_ended (HwHandler *handler, gpointer user_data)
 {
@@ -415,6 +450,8 @@ main (int argc, char **argv)
   g_test_add_func ("/bus-table/subscription-numbers", test_numbers);
   g_test_add_func ("/engine/rights/durable-buses-of-an-application-need-a-rule",
                    test_durable_needs_a_rule);
+  g_test_add_func ("/engine/rights/only-the-verb-in-question-is-decided",
+                   test_rights_are_decided_on_demand);
   g_test_add_func ("/engine/rights/handler-of-more-topics-than-a-filter-takes",
                    test_handler_of_many_topics);
   g_test_add_func ("/bus-table/ids/second-waiter", test_waiters);
