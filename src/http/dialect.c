@@ -178,5 +178,7 @@ static const HwHttpDialect session_dialect = {
 const HwHttpDialect *
 hw_http_dialect_get (const char *root)
 {
-  return g_strcmp0 (root, bus_dialect.root) == 0 ? &bus_dialect : &session_dialect;
+  gboolean is_native = g_strcmp0 (root, bus_dialect.root) == 0 || g_strcmp0 (root, "batches") == 0;
+
+  return is_native ? &bus_dialect : &session_dialect;
 }

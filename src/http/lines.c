@@ -5,7 +5,6 @@
 
 #include "base/error.h"
 #include "base/fields-json.h"
-#include "engine/culprits.h"
 #include "wire/line-publisher.h"
 
 /* A body of NDJSON. The lines are published as they arrive, and the first refused line ends the
@@ -67,11 +66,8 @@ static void
 answer (Lines *self)
 {
   gboolean has_failed = self->failure != NULL;
-  g_autoptr (GError) told = has_failed
-                              ? hw_culprits_disclose (self->request->context->engine,
-                                                      &self->request->caller, self->failure)
-                              : NULL;
-  GString *json = has_failed ? hw_error_json_begin (told, NULL) : g_string_new ("{");
+  GString *json =
+    has_failed ? hw_http_request_begin_error (self->request, self->failure) : g_string_new ("{");
 
   hw_fields_append_members (json, has_failed ? failure_fields : success_fields, self,
                             &(HwJsonFormat){ 0 });
@@ -169,7 +165,7 @@ turn_done (gpointer user_data, HwLinesState state)
     {
       self->failed_line = hw_line_publisher_get_input (self->publisher)->line + 1;
       self->failure = explain_early_end (self);
-      hw_http_request_count_refusal (request, self->failure);
+      hw_http_request_count_refusal (request, NULL, self->failure);
     }
   answer (self);
 }

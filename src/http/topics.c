@@ -376,7 +376,7 @@ hw_http_topics_handle (HwHttpRequest *request)
   if (!read_draft (request, is_raw, draft, &error) || !check_draft (request, draft, &error))
     {
       if (!is_probe)
-        hw_http_request_count_refusal (request, error);
+        hw_http_request_count_refusal (request, NULL, error);
       hw_http_request_answer_error (request, error);
       return;
     }

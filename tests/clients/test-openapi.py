@@ -17,7 +17,7 @@ import tempfile
 import urllib.parse
 
 import harness
-from support import long, needs
+from support import batches, long, needs
 
 ROOT = os.path.join(harness.HERE, "..", "..")
 MODULES = os.path.join(harness.HERE, "node_modules")
@@ -422,6 +422,29 @@ class OpenApiTest(harness.Case):
         self.server.open_stream("b").close()
         self.succeeded.add(("GET", "/session/{bus}/events"))
 
+    def use_batches(self):
+        lines = [batches.batch("many", 1, key="k"), batches.batch("headway", 1)]
+        with contextlib.closing(
+            http.client.HTTPConnection("127.0.0.1", self.server.port, timeout=harness.PATIENCE)
+        ) as peer:
+            answer = batches.send(
+                peer, batches.encode(lines), Authorization=f"Bearer {self.server.token}"
+            )
+            results = sorted(map(json.loads, answer), key=lambda result: result["line"])
+        self.assertEqual(["status" in result for result in results], [False, True])
+        published = {name: value for name, value in results[0].items() if name != "line"}
+        for schema, values in {
+            "Batch": lines,
+            "BatchResult": results,
+            "Published": [published],
+            "Error": results[1:],
+        }.items():
+            reference = {"$ref": f"#/components/schemas/{schema}"}
+            self.samples += (
+                {"name": schema, "schema": reference, "value": each} for each in values
+            )
+        self.succeeded.add(("POST", "/batches"))
+
     def use_timers(self):
         for _ in range(2):
             self.call("PUT", "/presences/{name}", query={"wait": 0}, name="p")
@@ -573,6 +596,7 @@ class OpenApiTest(harness.Case):
         self.use_buses("/bus")
         self.use_buses("/session")
         self.use_history()
+        self.use_batches()
         self.use_timers()
         self.use_groups()
         self.use_server()

@@ -15,7 +15,7 @@ import string
 
 import harness
 from daemon_case import DOCS, DaemonCase, example, main, wait_for
-from support import long, needs
+from support import batches, long, needs
 from support.headwayd import UnixConnection
 from support.requirements import find_program
 
@@ -42,7 +42,14 @@ OTHERS = [
     *(f"/bus/b/events{rest}" for rest in ("/../log", "%2F..%2Flog", "%0A", "%3F", ";a", "2", "/a")),
     *(f"/bus/b{rest}" for rest in ("?/events", "/log?a=/bus/b/events", "/log#/events")),
     *("/bus", "/bus/", "/bus//events", "/BUS/b/events", "/bus/b/EVENTS", "/a/bus/b/events"),
-    *("/session/b/events", "/tickets", "/metrics", "/presences/events", "/page/page.js"),
+    *(
+        "/session/b/events",
+        "/batches",
+        "/tickets",
+        "/metrics",
+        "/presences/events",
+        "/page/page.js",
+    ),
     f"{ORIGIN}/bus/b/log",
 ]
 STREAMS = [
@@ -248,6 +255,27 @@ class OnTcp(WithoutToken):
             )
             self.assertEqual(connection.getresponse().status, 200)
 
+    def test_a_slow_bus_holds_back_no_other_result_of_a_request(self):
+        self.ask("PUT", "/bus/slow", status=201)
+        self.start(batches.SLOW_GUARD)
+        wait_for(
+            lambda: re.search(
+                rb"(?m)^headway_handlers\S* 1$", self.headwayd.http("GET", "/metrics").body
+            ),
+            "the guard",
+        )
+        largest = json.dumps(batches.batch("fast", 1)).ljust(500_000)
+        with contextlib.closing(UnixConnection(self.address)) as connection:
+            answer = batches.send(
+                connection,
+                batches.encode([batches.batch("slow", 1), largest]),
+                Authorization=f"Bearer {self.token}",
+                Accept_Encoding="gzip",
+            )
+            self.assertEqual(batches.read(answer, 1), {2: batches.ids(1)})
+            (self.folder / "open").touch()
+            self.assertEqual(batches.read(answer), {1: batches.ids(1)})
+
 
 @needs("nginx")
 class NginxOnTheSocketTest(OnTheSocket, DaemonCase):
@@ -267,6 +295,21 @@ class NginxOnTcpTest(OnTcp, DaemonCase):
     site, launch = staticmethod(nginx_site), Site.start_nginx
 
 
+@needs("nginx")
+class BalancerTest(OnTcp, DaemonCase):
+    """The load balancer of a cluster, behind the nginx of a site."""
+
+    launch = Site.start_nginx
+
+    def site(self):
+        inner = f"unix:{self.folder}/balancer"
+        balancer = re.sub(
+            r"192\.0\.2\.\d+:8080", "127.0.0.1:8787", example("cluster.md", "upstream")
+        )
+        outer = re.sub("proxy_pass .*", f"proxy_pass http://{inner};", nginx_site())
+        return balancer.replace("listen 8000", f"listen {inner}") + outer
+
+
 @long
 @needs("caddy")
 class CaddyOnTheSocketTest(OnTheSocket, DaemonCase):
@@ -277,6 +320,15 @@ class CaddyOnTheSocketTest(OnTheSocket, DaemonCase):
 @needs("caddy")
 class CaddyOnTcpTest(OnTcp, DaemonCase):
     site, launch = staticmethod(caddy_site), Site.start_caddy
+
+
+@long
+@needs("caddy")
+class CompressingCaddyTest(OnTcp, DaemonCase):
+    launch = Site.start_caddy
+
+    def site(self):
+        return "encode gzip\n" + caddy_site()
 
 
 if __name__ == "__main__":
