@@ -294,6 +294,17 @@ class Work(Case):
         self.assertEqual(worker.wait_exit(), 1)
         worker.wait_error('bus "jobs" was closed')
 
+    def test_a_change_of_storage_does_not_fail_a_drain(self):
+        self.run_headway("create", "moved", "--storage=memory")
+        self.publish(2, "moved")
+        worker = self.start(
+            "work", "moved", "g", "--until-empty", "--", "sh", "-c", HOLD, f"{self.folder}/go"
+        )
+        worker.wait_lines(1)
+        self.run_headway("set", "moved", "--storage=durable")
+        self.let_go()
+        self.assertEqual((worker.wait_exit(), self.counts("moved")), (0, {"done": 2}))
+
     def test_restart_repeats_nothing(self):
         self.publish(2)
         worker = self.hold("--until-empty")
