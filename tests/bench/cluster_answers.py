@@ -5,9 +5,8 @@ Each user has a client and a publisher, so only the buses differ between the run
 """
 import functools
 import json
-import time
 
-from answers import WARM_SECONDS, node, read_line, started
+from answers import WARM_SECONDS, node, read_line, start, started
 from cluster import empty_database, machine
 from contenders import Failed
 from node_jobs import build_package
@@ -46,9 +45,7 @@ def delay(scale: Scale, users: int, has_own_buses: bool) -> Numbers:
             started(node("read"), load | {"port": there.port, "token": there.token}) as readers,
             started(node("headway"), load | {"port": here.port, "token": here.token}) as producer,
         ):
-            start_us = time.monotonic_ns() // 1000
-            for process in readers, producer:
-                print(start_us, file=process.stdin, flush=True)
+            start(readers, producer)
             numbers = json.loads(read_line(readers))
     return {"p50_ms": numbers["p50_us"] / 1000, "p99_ms": numbers["p99_us"] / 1000}
 

@@ -4,6 +4,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import http from 'node:http';
+import net from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 const load = JSON.parse(process.argv[3]);
@@ -16,12 +17,29 @@ async function awaitStart() {
   return Number(await once(process.stdin, 'data'));
 }
 
+const dueUsOf = (index, number) => Math.round((number + index / load.answers) * load.periodUs);
+const timers = new Map();
+
+/** All tokens of one millisecond share a timer, which makes the generator several times cheaper. */
+function sleepUntil(atMs) {
+  let timer = timers.get(atMs);
+  if (timer === undefined) {
+    timer = sleep(Math.ceil(atMs - nowUs() / 1000)).then(() => timers.delete(atMs));
+    timers.set(atMs, timer);
+  }
+  return timer;
+}
+
 /** A token is the time at which it is due, so a producer that falls behind adds to the delay. */
 async function* generate(startUs, index) {
   for (let number = 0; number < load.tokens; number++) {
-    const dueUs = Math.round((number + index / load.answers) * load.periodUs);
+    const dueUs = dueUsOf(index, number);
     const leftMs = (startUs + dueUs - nowUs()) / 1000;
-    if (leftMs > 0) await sleep(Math.ceil(leftMs));
+    if (leftMs > 0) {
+      await (load.sharesTimers
+        ? sleepUntil(Math.ceil((startUs + dueUs) / 1000))
+        : sleep(Math.ceil(leftMs)));
+    }
     yield `${dueUs} `;
   }
 }
@@ -29,6 +47,13 @@ async function* generate(startUs, index) {
 async function produce(pipe) {
   const startUs = await awaitStart();
   await Promise.all(topics.map((topic, index) => pipe(topic, generate(startUs, index))));
+}
+
+/** Shows what the generator costs by itself. */
+async function discard() {
+  await produce(async (_topic, tokens) => {
+    for await (const token of tokens) assert(token);
+  });
 }
 
 async function connectRedis(options) {
@@ -71,8 +96,9 @@ async function sendJoined(tokens, send) {
 
 async function redis() {
   const connection = await connectRedis({ enableAutoPipelining: true });
+  const trim = load.maxLength ? ['MAXLEN', '~', load.maxLength] : [];
   await produce(async (topic, tokens) => {
-    const send = (text) => void connection.xadd(topic, '*', 'data', text);
+    const send = (text) => void connection.xadd(topic, ...trim, '*', 'data', text);
     if (load.joinMs > 0) await sendJoined(tokens, send);
     else for await (const token of tokens) send(token);
   });
@@ -85,10 +111,15 @@ async function relay() {
     const format = ([id, [, data]]) => `id: ${id}\ndata: ${JSON.stringify({ data })}\n\n`;
     const [newest] = await connection.xrevrange(topic, '+', '-', 'COUNT', 1);
     response.writeHead(200, { 'Content-Type': 'text/event-stream' }).flushHeaders();
-    for (let position = newest?.[0] ?? '0'; ;) {
-      const [[, entries]] = await connection.xread('BLOCK', 0, 'STREAMS', topic, position);
-      response.write(entries.map(format).join(''));
-      position = entries.at(-1)[0];
+    response.on('close', () => connection.disconnect());
+    try {
+      for (let position = newest?.[0] ?? '0'; ;) {
+        const [[, entries]] = await connection.xread('BLOCK', 0, 'STREAMS', topic, position);
+        response.write(entries.map(format).join(''));
+        position = entries.at(-1)[0];
+      }
+    } catch (error) {
+      if (!response.destroyed) throw error;
     }
   });
   server.listen(0, '127.0.0.1', () => console.log(server.address().port));
@@ -143,4 +174,81 @@ async function read() {
   console.log(JSON.stringify({ tokens: delays.length, events, p50_us: at(0.5), p99_us: at(0.99) }));
 }
 
-await { headway, redis, relay, read }[process.argv[2]]();
+const DATA = '"data":"';
+const SPACE = 0x20;
+const QUOTE = 0x22;
+const ZERO = 0x30;
+const received = Buffer.alloc(65536);
+
+/**
+ * Reads an answer from a bare socket, which costs a fraction of what `http.get()` does. Resolves
+ * when the stream is open, and then calls `onToken` with the times at which a token was due and has arrived.
+ */
+function openBare(index, onToken) {
+  const topic = topics[index];
+  let [head, matched, dueUs, number] = ['', 0, 0, 0];
+  const parse = (length) => {
+    const atUs = nowUs();
+    for (let offset = 0; offset < length; offset++) {
+      const byte = received[offset];
+      if (matched < DATA.length) {
+        matched = byte === DATA.charCodeAt(matched) ? matched + 1 : Number(byte === QUOTE);
+      } else if (byte === QUOTE) {
+        matched = 0;
+      } else if (byte !== SPACE) {
+        dueUs = 10 * dueUs + byte - ZERO;
+      } else {
+        // Python rounds halves differently.
+        assert(Math.abs(dueUs - dueUsOf(index, number++)) <= 1, 'a token is lost or repeated');
+        onToken(dueUs, atUs);
+        dueUs = 0;
+      }
+    }
+  };
+  return new Promise((resolve) => {
+    let callback = (length) => {
+      head += received.toString('latin1', 0, length);
+      if (!head.includes('\r\n\r\n')) return;
+      assert.match(head, /^HTTP\/1\.. 200/);
+      callback = parse;
+      resolve();
+    };
+    const onread = { buffer: received, callback: (length) => callback(length) };
+    net
+      .connect({ host: '127.0.0.1', port: load.port, onread })
+      .on('end', () => assert.fail(`the stream of ${topic} has ended`))
+      .write(
+        `GET /bus/${topic}/events?topic=${topic} HTTP/1.0\r\nHost: 127.0.0.1:${load.port}\r\n` +
+          `Authorization: Bearer ${load.token}\r\n\r\n`,
+      );
+  });
+}
+
+/**
+ * Prints whether 99 % of the tokens that are due after the warm-up arrive within `limitUs`, as
+ * soon as that is certain. A server that is overloaded may need minutes to deliver the rest.
+ */
+async function judge() {
+  const expected = load.answers * Math.round(load.tokens - load.warmUs / load.periodUs);
+  let resolve;
+  const verdict = new Promise((settle) => (resolve = settle));
+  let [startUs, timely, late] = [0, 0, 0];
+  const onToken = (dueUs, atUs) => {
+    if (dueUs < load.warmUs) return;
+    if (atUs - startUs - dueUs <= load.limitUs) timely++;
+    else late++;
+    if (late > expected / 100 || timely + late === expected) resolve();
+  };
+  const unopened = topics.keys();
+  const openNext = async () => {
+    for (const index of unopened) await openBare(index, onToken);
+  };
+  // More connections at once could overflow the backlog of the listening socket.
+  await Promise.all(Array.from({ length: 64 }, openNext));
+  startUs = await awaitStart();
+  setTimeout(resolve, (startUs + load.tokens * load.periodUs + load.limitUs - nowUs()) / 1000);
+  await verdict;
+  console.log(JSON.stringify(expected - timely <= expected / 100));
+}
+
+await { headway, redis, discard, relay, read, judge }[process.argv[2]]();

@@ -191,13 +191,37 @@ SUMMARY = [
             unit,
             name,
             [REDIS_KINDS],
+            # A round is timed nine times as long as in other rows.
+            rounds=3,
         )
         for language, name in (("Node.js", "node"), ("Python", "python"))
         for what, number, unit in (
             ("CPU time per token", "token_cpu_us", "µs"),
             ("median delay", "p50_us", "µs"),
+            ("commits", "commits_per_s", "commits/s"),
             ("written to the disk for one event", "event_written_bytes", "B"),
         )
+    ),
+    Figure(
+        "200 answers from Node.js on full buses, written to the disk for one event",
+        "answers-full",
+        "event_written_bytes",
+        "B",
+        "node",
+        [REDIS_KINDS],
+        rounds=1,
+    ),
+    *(
+        Figure(
+            f"Answers at once from one worker in {language}, with 99 % of the tokens within 250 ms",
+            "answers-capacity",
+            "answers",
+            "answers",
+            name,
+            [REDIS_KINDS],
+            rounds=1,
+        )
+        for language, name in (("Node.js", "node"), ("Python", "python"))
     ),
     Figure(
         "200 answers from Python with joining",

@@ -13,6 +13,7 @@ HEADS = {
     'server_cpu_per_million_s': 'server s/M', 'total_cpu_per_million_s': 'total s/M', 'idle_bytes_per_reader': 'bytes/reader',
     'jobs_per_s': 'jobs/s', 'us_per_job': 'µs/job', 'slowest_us': 'slowest µs', 'start_ms': 'start ms', 'info_ms': 'info ms',
     'grown_bytes': 'grown bytes', 'tokens_per_s': 'tokens/s', 'token_cpu_us': 'CPU µs/token', 'event_written_bytes': 'written B/event',
+    'producer_cpu_us': 'of it producer', 'commits_per_s': 'commits/s',
 }
 COLOURS = ('#1b6ca8', '#c0392b', '#2e8b57', '#8e44ad')
 

@@ -12,6 +12,7 @@ import subprocess
 from collections.abc import Callable
 
 import answers
+import answers_capacity
 import buses
 import calls
 import celery_jobs
@@ -547,14 +548,35 @@ def answer_rows():
                # Tokens are in transit at both ends of the timed span.
                Goal('Answers from Python with joining, share of the pace',
                     lambda of: of('python-joined', 'tokens_per_s') / pace, '>= 0.98')])
+    languages = (('Node.js', 'node'), ('Python', 'python'))
+    columns = ('tokens_per_s', 'events_per_s', 'token_cpu_us', 'producer_cpu_us', 'commits_per_s', 'event_written_bytes',
+               'p50_us', 'p99_us')
     yield Row('answers-buses', 'the same with joining, a token, and a bus with history for each answer; Redis streams with joining',
-              answers.RUNS_WITH_OWN_BUSES, ('tokens_per_s', 'events_per_s', 'token_cpu_us', 'event_written_bytes', 'p50_us', 'p99_us'),
-              [Goal('Answers from Node.js with a bus each, CPU time per token vs. Redis or Valkey with a relay and joining',
-                    ratio('token_cpu_us', 'node', REDIS_KINDS), '<= 1.2'),
+              answers.RUNS_WITH_OWN_BUSES, columns,
+              [*(Goal(f'Answers from {language} with a bus each, CPU time per token vs. Redis or Valkey with a relay and joining',
+                      ratio('token_cpu_us', name, REDIS_KINDS), limit) for (language, name), limit in zip(languages, ('<= 0.5', '<= 0.6'))),
+               *(goal for language, name in languages for goal in (
+                   Goal(f'Answers from {language} with a bus each, median delay vs. Redis or Valkey with a relay and joining',
+                        ratio('p50_us', name, REDIS_KINDS), '<= 1.1'),
+                   Goal(f'Answers from {language} with a bus each, commits a second',
+                        lambda of, name=name: of(name, 'commits_per_s'), f'<= {answers.COMMITS_PER_SECOND_MAX}'),
+                   Goal(f'Answers from {language} with a bus each, written for an event',
+                        lambda of, name=name: of(name, 'event_written_bytes'), f'<= {answers.EVENT_WRITTEN_BYTES_MAX}', 'B'))),
                # A producer that falls behind joins more tokens into each event, which makes a token look cheaper.
                *(Goal(f'Answers from {language} with a bus each, events vs. Redis or Valkey with joining',
                       ratio('events_per_s', name, REDIS_KINDS), '>= 0.9')
-                 for language, name in (('Node.js', 'node'), ('Python', 'python')))])
+                 for language, name in languages)])
+    yield Row('answers-full', 'the same on buses and streams that drop an event for each new one', answers.RUNS_WITH_FULL_BUSES, columns,
+              [Goal('Answers from Node.js on full buses, written for an event',
+                    lambda of: of('node', 'event_written_bytes'), f'<= {answers.EVENT_WRITTEN_BYTES_MAX}', 'B')], repetitions=1)
+    yield Row('answers-capacity', 'the most answers with a bus each, from one worker, of whose tokens 99 % arrive within 250 ms',
+              answers_capacity.RUNS, ('answers', 'too_many', 'producer_cores', 'server_cores', 'generator_cores', 'reader_cores'),
+              [Goal('Answers at once from Node.js vs. Redis or Valkey with a relay and joining',
+                    ratio('answers', 'node', REDIS_KINDS), '>= 2'),
+               # Beyond this, the figure says more about the load than about the worker and the server.
+               *(Goal(f'Answers at once from {language}, cores of the generator and the readers',
+                      lambda of, name=name: of(name, 'generator_cores') + of(name, 'reader_cores'), '<= 0.5')
+                 for language, name in (*languages, ('the peer', REDIS_KINDS)))], repetitions=1)
 
 
 GROWTH_READERS = (10, 100, 1000, 5000)

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """test-bench.py BUILD-FOLDER: that the harness works; what it measures here is worth nothing."""
+import contextlib
 import json
 import os
 import shutil
@@ -8,6 +9,7 @@ import socket
 import subprocess
 import sys
 import tempfile
+import time
 from collections import defaultdict
 from unittest import mock
 
@@ -16,6 +18,7 @@ sys.path[:0] = [HERE, os.path.join(os.path.dirname(HERE), 'lint')]
 sys.dont_write_bytecode = True
 
 import answers  # noqa: E402
+import answers_capacity  # noqa: E402
 import bench  # noqa: E402
 import page  # noqa: E402
 import report  # noqa: E402
@@ -23,7 +26,8 @@ import rows  # noqa: E402
 import tap  # noqa: E402
 import timed  # noqa: E402
 import versions  # noqa: E402
-from contenders import Missing, Unneeded, default_redis, newest_redis_programs  # noqa: E402
+from contenders import Failed, Missing, Unneeded, default_redis, newest_redis_programs  # noqa: E402
+from support.headwayd import wait_until  # noqa: E402
 
 SCALE = rows.Scale(0.05, 0.02, 1)
 
@@ -152,10 +156,13 @@ def stream_overdue_answers(site: answers.Site, command: list[str]) -> None:
         answers.read_line(readers)
 
 
+def variables_of(build: str) -> dict[str, str]:
+    return {'HEADWAYD': f'{build}/src/daemon/headwayd', 'GSETTINGS_BACKEND': 'memory', 'GSETTINGS_SCHEMA_DIR': f'{build}/data'}
+
+
 def answers_have_a_token_and_a_history(build: str) -> list[str]:
-    variables = {'HEADWAYD': f'{build}/src/daemon/headwayd', 'GSETTINGS_BACKEND': 'memory', 'GSETTINGS_SCHEMA_DIR': f'{build}/data'}
     buses = ['answer.0', 'answer.0.idle1', 'answer.1']
-    with mock.patch.dict(os.environ, variables), answers.headway_site(buses) as site:
+    with mock.patch.dict(os.environ, variables_of(build)), answers.headway_site(buses) as site:
         stream_overdue_answers(site, answers.PYTHON_PRODUCER)
         counts = [site.server.ask('GET', f'/bus/{bus}')[1]['lastEventId'] for bus in buses]
         site.server.token = site.producer['token']
@@ -171,11 +178,51 @@ def the_peer_of_the_answers_joins_and_has_a_history(_build: str) -> list[str]:
             return same([int(replies.readline()[1:]) for _ in streams], [102, 100, 102])
 
 
+def a_full_bus_drops_events_only_during_the_run(build: str) -> list[str]:
+    with mock.patch.dict(os.environ, variables_of(build)), answers.headway_site(['answer.0'], 3) as site:
+        def has_dropped() -> bool:
+            return bool(site.server.ask('GET', '/bus/answer.0')[1]['firstEventId'] > 1)
+
+        had_dropped = has_dropped()
+        with answers.connect(site.server) as link:
+            answers.publish(link, site.producer['token'], 'answer.0', ['x' * 1000] * 40)
+        wait_until(has_dropped, 'dropped events')
+        return same(had_dropped, False)
+
+
+def the_capacity_is_found_within_a_tenth(_build: str) -> list[str]:
+    problems = []
+    for capacity in (1, 7, 399, 400, 1000, 6399):
+        tried: list[int] = []
+        most, too_many = answers_capacity.search(lambda count: tried.append(count) or count <= capacity, 400)
+        if not most <= capacity < too_many <= max(1.1 * most, most + 1) or len(set(tried)) < len(tried):
+            problems.append(f'{most} to {too_many} for {capacity}, after {tried}')
+    for verdict_of_all in True, False:
+        with contextlib.suppress(Failed):
+            problems.append(f'a result without a limit: {answers_capacity.search(lambda _: verdict_of_all, 400)}')
+    return problems
+
+
+def late_tokens_fail_a_probe(build: str) -> list[str]:
+    """All tokens were due 10 s ago, so the limit alone decides."""
+    verdicts = []
+    with mock.patch.dict(os.environ, variables_of(build)), answers.headway_site(['answer.0']) as site:
+        site.add_buses(['answer.1'])
+        for limit_us in 10**9, 10**6:
+            load = {**answers.describe_load(1, 50, True), 'answers': 2, 'sharesTimers': True, 'limitUs': limit_us}
+            with (answers.started(answers.node('judge'), load | site.readers) as readers,
+                  answers.started(answers.PYTHON_PRODUCER, load | site.producer) as producer):
+                for process in readers, producer:
+                    print(time.monotonic_ns() // 1000 - 10**7, file=process.stdin, flush=True)
+                verdicts.append(json.loads(answers.read_line(readers)))
+    return same(verdicts, [True, False])
+
+
 def invented_results() -> dict:
     """Of all published rows. Every number is 7, so that some goals are met and some missed, but Valkey has 8."""
     results = {'commit': 'a', 'machine': report.machine(), 'versions': defaultdict(lambda: '1.2'), 'rows': {}}
-    numbers = {figure.number for figure in page.SUMMARY}
     for row in bench.shown_on_page(rows.all_rows()):
+        numbers = {*row.columns, *(figure.number for figure in page.SUMMARY)}
         row.runs = {name: lambda scale, name=name: Sevens(dict.fromkeys(numbers, 8 if 'valkey' in name else 7), foreign_share=0)
                     for name in row.runs}
         results['rows'][row.name] = measure_row(row, rows.Scale(), False)
@@ -323,7 +370,8 @@ def main(build):
               the_page, only_sound_results_are_published, an_update_changes_only_its_rows, two_digits,
               the_readme_quotes_the_page, the_readme_has_both_peers_of_publish, the_newest_redis_and_valkey_are_found,
               one_of_redis_and_valkey_is_enough, a_disturbed_round_is_replaced, the_threads_of_the_disk_are_no_disturbance,
-              a_backlog_grows_until_it_lasts, answers_have_a_token_and_a_history, real_rows]
+              a_backlog_grows_until_it_lasts, answers_have_a_token_and_a_history, the_capacity_is_found_within_a_tenth,
+              late_tokens_fail_a_probe, a_full_bus_drops_events_only_during_the_run, real_rows]
     # Only scripts/bench.sh installs the peers, so as in real_rows, the other checks do without them.
     if newest_redis_programs() and os.path.exists(f'{HERE}/node_modules/ioredis'):
         checks.append(the_peer_of_the_answers_joins_and_has_a_history)
