@@ -2,12 +2,15 @@
 // The publishers of a client share requests. test-node.py runs these as it does those of
 // node-cases.mjs.
 import assert from 'node:assert/strict';
+import { subscribe } from 'node:diagnostics_channel';
+import { text } from 'node:stream/consumers';
 
 import { answer, client, range, startProxy, until } from './node-rig.mjs';
 
 const NDJSON = { 'Content-Type': 'application/x-ndjson' };
 const stored = async (bus) => (await client.history(bus)).map(({ data }) => data);
 const routesOf = ({ requests }) => requests.splice(0).map(({ path }) => path.split('/')[1]);
+const parseLines = (body) => body.trimEnd().split('\n').map(JSON.parse);
 
 /** Returns a function that sends an event with each of `count` publishers at the same moment. */
 function createCrowd(sender, bus, count) {
@@ -112,4 +115,119 @@ export async function thePipesOfABusyClientEndTheirWindowsInPhases(bus) {
   assert.equal(windows.length, 2);
   for (const { end } of windows.splice(0)) end();
   assert.equal(windows.length, 0);
+}
+
+export async function publishersShareOneConnectionThatDoesNotKeepTheProcess(bus) {
+  const sockets = [];
+  subscribe('net.client.socket', ({ socket }) => sockets.push(socket));
+  async function listWhatKeepsAlive() {
+    await new Promise(setImmediate);
+    return process.getActiveResourcesInfo().filter((name) => /PipeWrap|Timeout/.test(name));
+  }
+  const before = await listWhatKeepsAlive();
+  const sendAll = createCrowd(client, bus, 150);
+  for (const round of range(4)) {
+    await sendAll(round);
+    assert.deepEqual(await listWhatKeepsAlive(), before);
+  }
+  // The results can arrive before the end of their answer, while its connection is still in use.
+  assert.ok(sockets.length <= 2, `${sockets.length}`);
+  client.close();
+  assert.ok(sockets.every(({ destroyed }) => destroyed));
+  assert.equal(parseInt(await client.position(bus)), 600);
+}
+
+export async function eachSharedBatchHasItsOwnKeyAndResult(bus) {
+  const proxy = await startProxy();
+  const publishers = range(3).map((n) => proxy.client.publisher(`${bus}.${n}`));
+  await Promise.all(publishers.map((each) => each.pipe('t', ['a\n"é'])));
+  await Promise.all([
+    publishers[0].pipe('t', [1]),
+    assert.rejects(publishers[1].pipe('*', [1]), {
+      code: 'invalid_topic',
+      status: 400,
+      inDoubt: false,
+      details: { topic: '*' },
+    }),
+    publishers[2].pipe('t', [1, 2]),
+  ]);
+  const [first, second] = proxy.requests.map(({ body }) => parseLines(body).map(({ key }) => key));
+  assert.equal(new Set(first).size, 3);
+  assert.deepEqual(
+    second,
+    first.map((key) => key.replace(/\.0$/, '.1')),
+  );
+  assert.equal(proxy.requests[0].headers.prefer, 'chained-keys');
+  assert.deepEqual(routesOf(proxy), ['batches', 'batches']);
+  assert.deepEqual(await Promise.all(range(3).map((n) => stored(`${bus}.${n}`))), [
+    ['a\n"é', 1],
+    ['a\n"é'],
+    ['a\n"é', 1, 2],
+  ]);
+}
+
+export async function aLateResultHoldsUpOnlyItsOwnPublisher(bus) {
+  const proxy = await startProxy();
+  let release;
+  proxy.faults.push((response, pass) =>
+    pass(async (reply) => {
+      const lines = parseLines(await text(reply)).sort((a, b) => b.line - a.line);
+      const results = lines.map((line) => `${JSON.stringify(line)}\n`).join('');
+      response.writeHead(200, NDJSON).write(results.slice(0, -9));
+      release = () => response.end(results.slice(-9));
+    }),
+  );
+  let isSlowDone = false;
+  const slow = proxy.client.publisher(`${bus}.slow`).pipe('t', [1]);
+  void slow.then(() => (isSlowDone = true));
+  const sendAll = createCrowd(proxy.client, bus, 2);
+  for (const round of range(3)) await sendAll(round);
+  assert.deepEqual([isSlowDone, routesOf(proxy)], [false, Array(3).fill('batches')]);
+  release();
+  await slow;
+}
+
+export async function aLostAnswerToASharedRequestRepeatsNoEvent(bus) {
+  const proxy = await startProxy();
+  proxy.faults.push((response, pass) =>
+    pass((reply) => text(reply).then(() => response.destroy())),
+  );
+  const sendAll = createCrowd(proxy.client, bus, 3);
+  for (const round of range(2)) await sendAll(round);
+  const routes = routesOf(proxy);
+  assert.deepEqual([routes[0], routes.at(-1)], ['batches', 'batches']);
+  assert.deepEqual(await stored(bus), [0, 0, 0, 1, 1, 1]);
+}
+
+export async function sharedRequestsAreLimitedInLinesAndBytes(bus) {
+  const proxy = await startProxy();
+  for (const [count, data, expected] of [
+    [1030, 1, [6, 1024]],
+    [10, 'é'.repeat(15_000), [2, 8]],
+    [2, 'x'.repeat(33 << 10), [1, 1]],
+  ]) {
+    await createCrowd(proxy.client, bus, count)(data);
+    const lines = proxy.requests.splice(0).map(({ body }) => parseLines(body).length);
+    assert.deepEqual(
+      lines.sort((a, b) => a - b),
+      expected,
+    );
+  }
+}
+
+export async function aSharedRequestOvertakesNoSubscription(bus) {
+  const proxy = await startProxy();
+  const events = proxy.client.subscribe(bus);
+  const held = proxy.hold();
+  const { setTimeout } = globalThis;
+  // The publishers would otherwise wait for the position for only a second.
+  globalThis.setTimeout = (action, ms) => setTimeout(ms === 1000 ? () => {} : action, ms);
+  const sending = createCrowd(proxy.client, bus, 2)(1);
+  const pass = await held;
+  assert.equal(await client.position(bus), '0');
+  pass();
+  await sending;
+  assert.deepEqual(routesOf(proxy), ['bus', 'batches']);
+  assert.equal((await events.next()).value.id, 1);
+  await events.return();
 }

@@ -131,6 +131,29 @@ class Installed(rig.Case):
         program = self.node("early")
         self.assertEqual((program.wait_exit(), program.out), (0, ["1"]))
 
+    def test_publishers_share_and_keep_a_connection_over_https(self):
+        token = self.start_with_tcp()
+        write(
+            f"{self.app}/crowd.js",
+            """import tls from 'node:tls';
+            import { Client } from 'headway-client';
+            const { connect } = tls;
+            let count = 0;
+            tls.connect = (...options) => (count++, connect(...options));
+            const client = new Client({ caFile: 'cert.pem' });
+            await client.createBus('b', { storage: 'durable' });
+            const publishers = Array.from({ length: 100 }, () => client.publisher('b'));
+            for (let round = 0; round < 6; round++)
+              await Promise.all(publishers.map((each) => each.pipe('t', [1])));
+            console.log(count);""",
+        )
+        program = self.node(
+            "crowd", HEADWAY_ADDRESS=self.daemon.addresses["https"], HEADWAY_TOKEN=token
+        )
+        self.assertEqual(program.wait_exit(), 0)
+        # A round can begin just before the connection of the previous one is free again.
+        self.assertLessEqual(int(program.out[0]), 2)
+
     @long
     def test_the_example_that_fails_jobs(self):
         self.start_daemon()
