@@ -117,6 +117,72 @@ class Sharing(flavors.Asyncio):
         self.pipe_all(2, large)
         self.assertEqual((self.shared(), self.stored()), ([], [[1, 2], [large], []]))
 
+    def test_each_publisher_keeps_its_own_keys_and_errors(self):
+        token = self.daemon.token(self.bus, f"publish {self.bus}.*")
+        self.buses[2] = f"other.{self.bus}"
+        for bus in self.buses:
+            self.direct.create_bus(bus)
+        self.client = self.connect(token=token)
+        nothing, invalid, denied = self.pipe_all(1, json.loads("[" * 300 + "]" * 300), 3)
+        self.assertEqual((nothing, invalid.status, denied.code), (None, 400, "not_authorized"))
+        self.assertEqual((invalid.in_doubt, denied.in_doubt), (False, False))
+        self.assertEqual((self.stored(), self.lone()), ([[1], [], []], []))
+        [request] = self.shared()
+        self.assertEqual(len({line["key"] for line in request.body}), 3)
+        self.assertEqual(request.headers["prefer"], "chained-keys")
+
+    def test_a_lost_answer_or_an_outage_repeats_no_event_and_ends_no_sharing(self):
+        for bus in self.buses:
+            self.direct.create_bus(bus, storage="durable")
+        for number, fault in enumerate(["answer", "request", (503, {}, ""), None]):
+            self.proxy.spoil("/batches", fault)
+            self.assertEqual(self.pipe_all(*[number] * 3), [None] * 3)
+            self.assertGreater(len(self.shared()), number)
+        self.assertEqual(self.stored(), [[0, 1, 2, 3]] * 3)
+
+    def test_a_rate_limit_is_waited_out(self):
+        self.use_own_daemon("principal-events-per-second=100")
+        self.client = self.connect(retry_for=0)
+        pipes = [self.client.publisher(bus).pipe("t", range(45)) for bus in self.buses]
+        self.assertEqual(self.outcomes(pipes), [None] * 3)
+        self.assertEqual(self.stored(), [[*range(45)]] * 3)
+        self.assertTrue(self.shared())
+
+    def test_requests_are_bounded(self):
+        self.buses = [f"{self.bus}.{number}" for number in range(20)]
+        text = "x" * 30_000
+        self.assertEqual(self.pipe_all(*[text] * 20), [None] * 20)
+        with unittest.mock.patch.object(_courier, "REQUEST_BATCHES", 15):
+            self.assertEqual(self.pipe_all(*[1] * 20), [None] * 20)
+        sizes = sorted(len(request.body) for request in self.shared())
+        self.assertEqual((sizes, self.lone()), ([2, 5, 9, 9, 15], []))
+        self.assertTrue(self.stored() == [[text, 1]] * 20)
+
+    def test_events_that_no_call_waits_for_share_a_later_turn(self):
+        self.enterContext(unittest.mock.patch("headway._outbox.BATCH_INTERVAL", 1e9))
+        self.pipe_all(1, 2, 3)
+        publishers = [*map(self.client.publisher, self.buses)]
+        for publisher in publishers:
+            self.call(publisher.send, "t", 4)
+        self.assertEqual(self.outcomes([each.flush() for each in publishers]), [None] * 3)
+        self.assertEqual(([len(each.body) for each in self.shared()], self.lone()), ([3, 3], []))
+        self.assertEqual(self.stored(), [[1, 4], [2, 4], [3, 4]])
+
+    def test_the_windows_of_pipes_end_in_one_turn(self):
+        async def generate():
+            yield "a"
+            yield "b"
+            await asyncio.Event().wait()
+
+        def start():
+            pipes = [self.client.publisher(b).pipe("t", generate(), join=3600) for b in self.buses]
+            return [*map(asyncio.ensure_future, pipes)]
+
+        self.call(start)
+        wait_for(lambda: self.stored() == [["a"]] * 3, "the first strings")
+        turns = self.client._courier.turns
+        wait_for(lambda: self.call(lambda: [*map(len, turns.values())]) == [3], "one turn")
+
 
 class ForwardProxy(flavors.ForwardProxy, Sharing):
     pass
