@@ -14,7 +14,7 @@ import struct
 import harness
 from daemon_case import DaemonCase, example, main, wait_for
 from support import needs
-from support.batches import NDJSON, SLOW_GUARD, batch, encode, ids, read, send
+from support.batches import NDJSON, SLOW_GUARD, batch, encode, has_guard, ids, read, send
 from support.headwayd import UnixConnection
 
 
@@ -64,7 +64,7 @@ class Case(DaemonCase):
     def start_guard(self, command=SLOW_GUARD):
         self.ask("PUT", "/bus/slow", status=201)
         self.start(command)
-        wait_for(lambda: sum(self.metrics("handlers").values()) == 1, "the guard")
+        wait_for(lambda: has_guard(UnixConnection(self.environment["S"])), "the guard")
 
     def open_guard(self):
         (self.folder / "open").touch()
@@ -297,7 +297,7 @@ class UnreadTest(Case):
         while not answers or answers[-1].status == 200:
             self.assertLess(len(answers), 120, "64 MiB of results have not been charged")
             connection = self.enterContext(
-                contextlib.closing(UnixConnection(f"{self.folder}/headway/http.sock"))
+                contextlib.closing(UnixConnection(self.environment["S"]))
             )
             answers.append(self.send(body, connection=connection))
         refused = answers.pop()

@@ -258,12 +258,7 @@ class OnTcp(WithoutToken):
     def test_a_slow_bus_holds_back_no_other_result_of_a_request(self):
         self.ask("PUT", "/bus/slow", status=201)
         self.start(batches.SLOW_GUARD)
-        wait_for(
-            lambda: re.search(
-                rb"(?m)^headway_handlers\S* 1$", self.headwayd.http("GET", "/metrics").body
-            ),
-            "the guard",
-        )
+        wait_for(lambda: batches.has_guard(UnixConnection(self.environment["S"])), "the guard")
         largest = json.dumps(batches.batch("fast", 1)).ljust(500_000)
         with contextlib.closing(UnixConnection(self.address)) as connection:
             answer = batches.send(

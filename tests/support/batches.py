@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Requests to `POST /batches`."""
 
+import contextlib
 import http.client
 import json
+import re
 from collections.abc import Iterable
 from typing import Any
 
@@ -12,6 +14,13 @@ SLOW_GUARD = (
     "exec headway handle slow --phase=pre --timeout=60s -- "
     "sh -c 'until [ -e open ]; do sleep 0.02; done'"
 )
+
+
+def has_guard(connection: http.client.HTTPConnection) -> bool:
+    """Whether a handler is registered. Closes `connection`."""
+    with contextlib.closing(connection):
+        connection.request("GET", "/metrics")
+        return bool(re.search(rb"(?m)^headway_handlers\S* 1$", connection.getresponse().read()))
 
 
 def batch(bus: str, *values: Any, **members: Any) -> dict[str, Any]:
