@@ -233,7 +233,7 @@ def describe_load(
         "answers": ANSWERS,
         "tokens": round((warm_seconds + seconds) * TOKENS_PER_SECOND),
         "periodUs": 1e6 / TOKENS_PER_SECOND,
-        "warmUs": 1e6 * warm_seconds,
+        "warmUs": round(warm_seconds * TOKENS_PER_SECOND) * 1e6 / TOKENS_PER_SECOND,
         "joinMs": join_ms,
         "hasOwnBuses": has_own_buses,
     }
