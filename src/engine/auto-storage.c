@@ -77,6 +77,8 @@ hw_auto_storage_start (HwEngine *engine, HwBus *bus, HwInstant now)
   if (!may_start (bus, now))
     return;
   options.storage = HW_STORAGE_DURABLE;
+  /* The setting keep-bytes still limits the bus, although no room is reserved for it. */
+  options.is_capped |= !options.is_unreserved;
   options.is_unreserved = TRUE;
   options.expire_seconds = engine->limits.bus_expire_seconds;
   if (!hw_store_check (engine->store, &options, &error) ||

@@ -163,7 +163,7 @@ static const HwHttpDialect bus_dialect = {
 
 static const HwHttpDialect session_dialect = {
   .root = "session",
-  .omitted = (const char *const[]){ LIMITS, "store-max-bytes", NULL },
+  .omitted = (const char *const[]){ LIMITS, "store-max-bytes", "history-max-bytes", NULL },
   .omitted_in_memory = (const char *const[]){ LIMITS, "keep-bytes", "first-event-time",
                                               "store-bytes", "store-state", NULL },
   .allowed_headers = ALLOWED_HEADERS,

@@ -203,7 +203,7 @@ class DurableTest(DurableCase):
                 output += subprocess.run(["sh", "-ec", part], env=environment, cwd=self.folder, check=True, stdout=subprocess.PIPE, text=True).stdout
         self.assertEqual(len(re.findall(r'^1 .* sold .*\{"item": 7\}', output, re.MULTILINE)), 2, output)
         self.assertEqual(output.count("Blue in Green"), 2, output)
-        self.assertRegex(output, r"oldest event 2.*\non the disk  1\d\d.bytes of 953.7.MiB, state ok\nstore limit  .*\nkept for     86400 s")
+        self.assertRegex(output, r"oldest event 2.*\non the disk  1\d\d.bytes of 3.0.GiB, state ok\nstore limit  .*\nkept for     2592000 s")
         self.assertRegex(output, r"\A1\n1\n")
 
     @long(also_small=True)

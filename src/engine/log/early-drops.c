@@ -13,6 +13,14 @@
  * is not counted. */
 #define CLUSTER_SLACK_US ((gint64) 2 * G_USEC_PER_SEC)
 
+static const char *
+name_limit (const HwBusOptions *options)
+{
+  if (options->storage == HW_STORAGE_MEMORY)
+    return "its ring-size and ring-max-bytes, or make it durable";
+  return hw_bus_options_is_lifted (options) ? "the setting store-max-bytes" : "its keep-bytes";
+}
+
 static void
 tell_journal (const HwLog *log, guint64 n, gint64 age_us)
 {
@@ -20,9 +28,7 @@ tell_journal (const HwLog *log, guint64 n, gint64 age_us)
              " s instead of %" G_GUINT64_FORMAT " s (keep-seconds), because it has no room; "
              "raise %s",
              log->name, n, age_us / G_USEC_PER_SEC, log->options.keep_seconds,
-             log->options.storage == HW_STORAGE_MEMORY
-               ? "its ring-size and ring-max-bytes, or make it durable"
-               : "its keep-bytes");
+             name_limit (&log->options));
 }
 
 /* The dropped events are gone, so only the age of the oldest one is known. If that event was too
