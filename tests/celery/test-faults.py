@@ -36,9 +36,7 @@ class FaultCase(Case):
         time.sleep(seconds)
         self.daemon.start()
         self.assertEqual(
-            self.client(
-                f"show([app.AsyncResult(task_id).get(30) for task_id in {ids}])"
-            ),
+            self.client(f"show([app.AsyncResult(task_id).get(30) for task_id in {ids}])"),
             [2, "acme"],
         )
         return worker
@@ -47,9 +45,7 @@ class FaultCase(Case):
         """The second task arrives while the worker cannot read it."""
         done = self.daemon.ask("GET", "/bus/celery/groups/celery")[1].get("done", 0)
         worker = self.worker(f"--pool={pool}", LEASE=str(lease))
-        self.client(
-            f"block.delay('{pool}', {seconds}); await_file('runs'); note.delay('second')"
-        )
+        self.client(f"block.delay('{pool}', {seconds}); await_file('runs'); note.delay('second')")
         self.await_runs(1)
         time.sleep(seconds)
         self.await_group(done=done + 2, inFlight=0)
@@ -74,16 +70,12 @@ class Faults(FaultCase):
         self.proxy.spoil("", (404, {}, "404 page not found"), 10_000)
         self.proxy.cut()
         reads = len(self.proxy.seen("results/log"))
-        wait_for(
-            lambda: len(self.proxy.seen("results/log")) > reads + 1, "a repeated read"
-        )
+        wait_for(lambda: len(self.proxy.seen("results/log")) > reads + 1, "a repeated read")
         self.touch("go")
         worker.wait_error("PoolWorker.*404.*until headwayd is back")
         self.proxy.heal()
         self.assertEqual(client.wait_lines(1), ["2"])
-        self.assertEqual(
-            self.client("show(bool(app.control.ping(timeout=30, limit=1)))"), True
-        )
+        self.assertEqual(self.client("show(bool(app.control.ping(timeout=30, limit=1)))"), True)
 
     def test_a_task_that_blocks_the_interpreter_runs_once(self):
         self.assert_a_blocking_task_runs_once("solo", 1.5, 3.5)
@@ -107,8 +99,7 @@ class Faults(FaultCase):
             "[app.backend.store_result(str(n), noise(400_000), 'SUCCESS') for n in range(4)]"
         )
         wait_for(
-            lambda: self.daemon.call("GET", "/bus/celery.results").get("droppedEarly"),
-            "the count",
+            lambda: self.daemon.call("GET", "/bus/celery.results").get("droppedEarly"), "the count"
         )
         self.client("add.delay(0, 0)")
         self.use_token("publish,work celery\npublish,subscribe celery.*")
@@ -122,9 +113,7 @@ class Faults(FaultCase):
             worker.wait_error(text)
 
     def test_the_advice_for_a_lifted_results_bus_does_not_shrink_it(self):
-        self.daemon.call(
-            "PUT", "/bus/celery.results", {"storage": "durable", "keepSeconds": 600}
-        )
+        self.daemon.call("PUT", "/bus/celery.results", {"storage": "durable", "keepSeconds": 600})
         prepare = "headway.celery._health.prepare_results(app.backend.buses, {}, None)"
         self.client(prepare.format(600))
         self.assertEqual(self.errors, "")
@@ -132,20 +121,14 @@ class Faults(FaultCase):
         self.daemon.restart()
         self.use_token("publish,subscribe celery.*")
         self.client(prepare.format(None))
-        self.assertRegex(
-            self.errors, "has only 75 MiB .*can raise the setting store-max-bytes"
-        )
-        self.assertIn(
-            "set celery.results --keep-seconds=0 --keep-bytes=384M", self.errors
-        )
+        self.assertRegex(self.errors, "has only 75 MiB .*can raise the setting store-max-bytes")
+        self.assertIn("set celery.results --keep-seconds=0 --keep-bytes=384M", self.errors)
 
     def test_a_worker_raises_the_lifetime_of_results_and_never_lowers_it(self):
         def get_lifetime():
             return self.daemon.call("GET", "/bus/celery.results").get("keepSeconds")
 
-        self.daemon.call(
-            "PUT", "/bus/celery.results", {"storage": "durable", "keepSeconds": 600}
-        )
+        self.daemon.call("PUT", "/bus/celery.results", {"storage": "durable", "keepSeconds": 600})
         self.configure({"result_expires": 3600})
         self.worker("-Psolo")
         wait_for(lambda: get_lifetime() == 3600, "the longer lifetime")
@@ -172,9 +155,7 @@ class Faults(FaultCase):
             [[100_000, True, True]] * 2,
         )
 
-    def test_a_missing_name_of_celery_is_named_and_only_one_file_uses_private_ones(
-        self,
-    ):
+    def test_a_missing_name_of_celery_is_named_and_only_one_file_uses_private_ones(self):
         self.execute(
             "-c",
             "import celery.result; del celery.result.AsyncResult._maybe_set_cache; import headway.celery",
@@ -193,12 +174,8 @@ class Faults(FaultCase):
             self.assertEqual([] if path.name == "_private.py" else found, [], path.name)
 
     def test_too_many_queues(self):
-        self.celery(
-            "worker", "-Q", ",".join(f"q{number}" for number in range(257)), status=1
-        )
-        self.assertIn(
-            'has 257 queues, but bus "celery" can have at most 256', self.errors
-        )
+        self.celery("worker", "-Q", ",".join(f"q{number}" for number in range(257)), status=1)
+        self.assertIn('has 257 queues, but bus "celery" can have at most 256', self.errors)
         self.assertEqual(self.daemon.ask("GET", "/bus/celery")[0], 404)
 
 
@@ -224,9 +201,7 @@ class Long(FaultCase):
         self.worker()
         self.touch("go")
         self.assertRegex(
-            self.client(
-                "show(refusal(lambda: gated_retry.delay('go', 3_000_000).get(30)))"
-            ),
+            self.client("show(refusal(lambda: gated_retry.delay('go', 3_000_000).get(30)))"),
             "too large for Headway",
         )
 
@@ -249,15 +224,10 @@ class Long(FaultCase):
             self.worker(f"--pool={pool}", f"-Qq{number}")
             for number, (pool, _) in enumerate(victims)
         ]
-        self.client(
-            f"[hold.apply_async([n], queue=f'q{{n}}') for n in range({len(victims)})]"
-        )
+        self.client(f"[hold.apply_async([n], queue=f'q{{n}}') for n in range({len(victims)})]")
         self.await_runs(len(victims))
         self.worker(
-            "-Pthreads",
-            "-c8",
-            "-Q",
-            ",".join(f"q{number}" for number in range(len(victims))),
+            "-Pthreads", "-c8", "-Q", ",".join(f"q{number}" for number in range(len(victims)))
         )
         (keeper,) = list_children(workers[2])
         for worker, (_, number) in zip(workers, victims):
@@ -309,23 +279,18 @@ class Long(FaultCase):
         def count_switches(worker):
             return sum(
                 int(
-                    re.search(
-                        r"^voluntary_ctxt_switches:\s*(\d+)",
-                        path.read_text(),
-                        re.MULTILINE,
-                    )[1]
+                    re.search(r"^voluntary_ctxt_switches:\s*(\d+)", path.read_text(), re.MULTILINE)[
+                        1
+                    ]
                 )
-                for path in pathlib.Path(f"/proc/{worker.process.pid}/task").glob(
-                    "*/status"
-                )
+                for path in pathlib.Path(f"/proc/{worker.process.pid}/task").glob("*/status")
             )
 
         costs = []
         self.client("note.delay(1)")
         for number, count in enumerate((1, 101), 1):
             worker = self.worker(
-                "-Q",
-                ",".join(["celery", *(f"q{number}" for number in range(1, count))]),
+                "-Q", ",".join(["celery", *(f"q{number}" for number in range(1, count))])
             )
             before = count_switches(worker)
             self.repeat_last_task(2000)
@@ -338,9 +303,7 @@ class Long(FaultCase):
         self.client(
             "[note.apply_async([queue, 0.3], queue=queue) for queue in 'a' * 200 + 'b' * 4]"
         )
-        self.daemon.call(
-            "PUT", "/bus/celery/groups/b", {**self.group("b"), "rate": "1/s"}
-        )
+        self.daemon.call("PUT", "/bus/celery/groups/b", {**self.group("b"), "rate": "1/s"})
         self.configure({"task_acks_late": True})
         self.worker("-c1", "--prefetch-multiplier=1", "-Qa,b")
         wait_for(lambda: self.runs().count("b") == 4, "the tasks of the queue")
@@ -357,8 +320,7 @@ class Long(FaultCase):
             status=int(celery.VERSION >= (5, 3)),
         )
         self.assertRegex(
-            self.errors,
-            r"Unrecoverable error.*cannot get a group.*128.*use fewer queues",
+            self.errors, r"Unrecoverable error.*cannot get a group.*128.*use fewer queues"
         )
 
     def test_the_results_bus_falls_back_to_a_smaller_size(self):
@@ -366,10 +328,7 @@ class Long(FaultCase):
         self.daemon.restart()
         self.client("add.delay(1, 1); app.backend.store_result('a', 1, 'SUCCESS')")
         self.assertEqual(
-            (
-                self.daemon.call("GET", "/bus/celery.results")["keepBytes"] >> 20,
-                self.errors,
-            ),
+            (self.daemon.call("GET", "/bus/celery.results")["keepBytes"] >> 20, self.errors),
             (128, ""),
         )
 
@@ -393,15 +352,9 @@ class Long(FaultCase):
         self.configure({"task_ignore_result": True, "result_serializer": "pickle"})
         self.worker("-Psolo")
         self.client("fail.delay(10 ** 6)")
-        (event,) = wait_for(
-            lambda: self.events("celery.results", "failure.*"), "the failure"
-        )
+        (event,) = wait_for(lambda: self.events("celery.results", "failure.*"), "the failure")
         self.assertEqual(
-            (
-                event["data"]["task"],
-                event["data"]["args"],
-                len(event["data"]["traceback"]),
-            ),
+            (event["data"]["task"], event["data"]["args"], len(event["data"]["traceback"])),
             ("shop.fail", "(1000000,)", 16001),
         )
 

@@ -19,9 +19,7 @@ DAY = 86400
 DURABLE = {"storage": "durable"}
 LIFTED = {"storage": "durable", "keepSeconds": 30 * DAY}
 EVENTS_PER_MIB = 64  # each has 16 000 bytes of data, and an envelope
-BATCH = (
-    json.dumps({"topic": "t", "data": "x" * 16000}) + "\n"
-).encode() * EVENTS_PER_MIB
+BATCH = (json.dumps({"topic": "t", "data": "x" * 16000}) + "\n").encode() * EVENTS_PER_MIB
 
 
 class SpaceCase(Case):
@@ -45,9 +43,7 @@ class SpaceCase(Case):
         before = {**self.describe(bus), "jobs": None}
         with contextlib.closing(self.daemon.http()) as connection:
             status, answer = ask(connection, "PATCH", f"/bus/{bus}", options)
-        self.assertEqual(
-            (status, {**self.describe(bus), "jobs": None}), (400, before), answer
-        )
+        self.assertEqual((status, {**self.describe(bus), "jobs": None}), (400, before), answer)
         return str(answer["error"])
 
     def describe(self, bus: str) -> Any:
@@ -62,9 +58,7 @@ class SpaceCase(Case):
 
     def fill(self, bus: str, mebibytes: int) -> None:
         for _ in range(mebibytes):
-            self.call(
-                "POST", f"/bus/{bus}/events", BATCH, Content_Type="application/x-ndjson"
-            )
+            self.call("POST", f"/bus/{bus}/events", BATCH, Content_Type="application/x-ndjson")
 
     def publish(self, bus: str, **headers: str) -> None:
         self.call("POST", f"/bus/{bus}/events", {"topic": "t", "data": 1}, **headers)
@@ -82,16 +76,11 @@ class SpaceCase(Case):
 
     def close(self, bus: str) -> None:
         self.call("DELETE", f"/bus/{bus}")
-        wait_until(
-            lambda: bus not in [each["name"] for each in self.call("GET", "/bus")],
-            "close",
-        )
+        wait_until(lambda: bus not in [each["name"] for each in self.call("GET", "/bus")], "close")
 
     def headway(self, *words: str) -> str:
         return subprocess.check_output(
-            [os.environ["HEADWAY"], *words],
-            text=True,
-            env={**os.environ, "LC_ALL": "C"},
+            [os.environ["HEADWAY"], *words], text=True, env={**os.environ, "LC_ALL": "C"}
         )
 
 
@@ -104,8 +93,7 @@ class LiftedSize(SpaceCase):
         bus = self.describe("b")
         self.assertGreater(bus["storeBytes"], 33 * MIB)
         self.assertEqual(
-            (bus["firstEventId"], bus["keepBytes"], bus["historyMaxBytes"]),
-            (1, 32 * MIB, 3 << 30),
+            (bus["firstEventId"], bus["keepBytes"], bus["historyMaxBytes"]), (1, 32 * MIB, 3 << 30)
         )
 
     def test_only_a_lifted_bus_shows_the_size(self) -> None:
@@ -123,17 +111,11 @@ class LiftedSize(SpaceCase):
             f"--http=unix:{self.daemon.socket}",
             f"--bus-address={self.message_bus.address}",
         ):
-            self.assertRegex(
-                self.headway(way, "info", "b"), r"on the disk .* of 768\.0.+MiB"
-            )
-            self.assertRegex(
-                self.headway(way, "info", "sized"), r"on the disk .* of 32\.0.+MiB"
-            )
+            self.assertRegex(self.headway(way, "info", "b"), r"on the disk .* of 768\.0.+MiB")
+            self.assertRegex(self.headway(way, "info", "sized"), r"on the disk .* of 32\.0.+MiB")
             for name in "b", *others:
                 shown = json.loads(self.headway(way, "info", name, "--json"))
-                self.assertEqual(
-                    shown.get("historyMaxBytes"), 768 * MIB if name == "b" else None
-                )
+                self.assertEqual(shown.get("historyMaxBytes"), 768 * MIB if name == "b" else None)
 
     def test_a_change_that_would_drop_events_needs_keep_bytes(self) -> None:
         self.begin()
@@ -152,22 +134,14 @@ class LiftedSize(SpaceCase):
         for bus, change in ("a", {"keepSeconds": 0}), ("b", {"storage": "memory"}):
             self.create(bus, LIFTED, 34)
             self.call("PATCH", f"/bus/{bus}", {**change, "keepBytes": 32 * MIB})
-            wait_until(
-                lambda name=bus: self.describe(name)["firstEventId"] > 1, "the trim"
-            )
+            wait_until(lambda name=bus: self.describe(name)["firstEventId"] > 1, "the trim")
 
     def test_a_bus_within_its_default_size_changes_freely(self) -> None:
         self.begin()
-        changes: list[Any] = [
-            {"keepSeconds": 0},
-            {"storage": "memory"},
-            {"whenFull": "refuse"},
-        ]
+        changes: list[Any] = [{"keepSeconds": 0}, {"storage": "memory"}, {"whenFull": "refuse"}]
         for number, change in enumerate(changes):
             self.create(f"b{number}", LIFTED, 1)
-            self.assertNotIn(
-                "historyMaxBytes", self.call("PATCH", f"/bus/b{number}", change)
-            )
+            self.assertNotIn("historyMaxBytes", self.call("PATCH", f"/bus/b{number}", change))
             self.assert_whole(f"b{number}")
 
     def test_a_size_that_would_drop_jobs_is_refused(self) -> None:
@@ -176,9 +150,7 @@ class LiftedSize(SpaceCase):
         self.add_group("b")
         self.fill("b", 42)
         for size in 32, 36:
-            self.assertIn(
-                "unfinished jobs", self.refusal("b", {"keepBytes": size * MIB})
-            )
+            self.assertIn("unfinished jobs", self.refusal("b", {"keepBytes": size * MIB}))
         self.call("PATCH", "/bus/b", {"whenFull": "refuse", "keepBytes": 32 * MIB})
         self.crash()
         wait_until(lambda: self.count_jobs("b") == (42 * EVENTS_PER_MIB, 0), "all jobs")
@@ -186,9 +158,7 @@ class LiftedSize(SpaceCase):
 
 class WhoLifts(SpaceCase):
     def token(self) -> dict[str, str]:
-        made = self.call(
-            "POST", "/tokens", {"name": "t", "rights": "publish,manage user.*"}
-        )
+        made = self.call("POST", "/tokens", {"name": "t", "rights": "publish,manage user.*"})
         return {"Authorization": f"Bearer {made['token']}"}
 
     def test_a_caller_who_may_not_raise_keep_bytes_lifts_nothing(self) -> None:
@@ -202,11 +172,7 @@ class WhoLifts(SpaceCase):
         self.create("user.granted", LIFTED)
         self.call("PATCH", "/bus/user.granted", {"keepSeconds": DAY}, **token)
         for _ in range(2):
-            lifted = [
-                bus["name"]
-                for bus in self.call("GET", "/bus")
-                if "historyMaxBytes" in bus
-            ]
+            lifted = [bus["name"] for bus in self.call("GET", "/bus") if "historyMaxBytes" in bus]
             self.assertEqual(lifted, ["user.granted"])
             self.crash()
         self.fill("user.new", 34)
@@ -218,9 +184,7 @@ class WhoLifts(SpaceCase):
         self.crash()
         self.assertTrue(self.is_lifted("user.new"))
 
-    def test_the_setting_lifts_like_the_option_also_after_an_automatic_move(
-        self,
-    ) -> None:
+    def test_the_setting_lifts_like_the_option_also_after_an_automatic_move(self) -> None:
         self.begin("keep-seconds=7d")
         self.create("created", DURABLE)
         self.publish("own")
@@ -228,9 +192,7 @@ class WhoLifts(SpaceCase):
         for bus in "own", "user.a":
             self.add_group(bus)
             self.assertEqual(self.describe(bus)["storage"], "durable")
-        self.assertEqual(
-            [*map(self.is_lifted, ["created", "own", "user.a"])], [True, True, False]
-        )
+        self.assertEqual([*map(self.is_lifted, ["created", "own", "user.a"])], [True, True, False])
 
     def test_the_setting_keep_bytes_holds_also_after_an_automatic_move(self) -> None:
         self.begin("keep-seconds=7d", "keep-bytes=2M")
@@ -241,9 +203,7 @@ class WhoLifts(SpaceCase):
         self.assertEqual(self.describe("moved")["storage"], "durable")
         self.assertEqual([*map(self.is_lifted, ["created", "moved"])], [False, False])
 
-    def test_a_closed_bus_returns_lifted_only_for_a_caller_who_could_lift_it(
-        self,
-    ) -> None:
+    def test_a_closed_bus_returns_lifted_only_for_a_caller_who_could_lift_it(self) -> None:
         self.begin()
         token = self.token()
         self.call("PUT", "/bus/user.capped", LIFTED, **token)
@@ -256,9 +216,7 @@ class WhoLifts(SpaceCase):
         self.publish("user.own")
         self.publish("user.published", **token)
         self.call("PUT", "/bus/user.put", {"storage": "persistent"}, **token)
-        self.assertEqual(
-            [self.describe(bus)["keepSeconds"] for bus in names], [30 * DAY] * 4
-        )
+        self.assertEqual([self.describe(bus)["keepSeconds"] for bus in names], [30 * DAY] * 4)
         self.assertEqual([*filter(self.is_lifted, names)], ["user.own"])
         self.assertIn("no longer lifts", self.daemon.errors())
 
@@ -306,8 +264,7 @@ class FullStore(SpaceCase):
         self.assertGreater(bus["firstEventId"], 1)
         self.assertGreater(bus["storeBytes"], 36 * MIB)
         wait_until(
-            lambda: self.fill("b", 1) or "has dropped" in self.daemon.errors(),
-            "the message",
+            lambda: self.fill("b", 1) or "has dropped" in self.daemon.errors(), "the message"
         )
         self.assertRegex(
             self.daemon.errors(), '"b" has dropped .*raise the setting store-max-bytes'

@@ -93,10 +93,7 @@ class _Look:
 def _plan_history(keep_seconds: int, *mebibytes: int) -> _Plan:
     return _Plan(
         {"keepSeconds": keep_seconds},
-        (
-            "--storage=durable",
-            *([f"--keep-seconds={keep_seconds}"] if keep_seconds else []),
-        ),
+        ("--storage=durable", *([f"--keep-seconds={keep_seconds}"] if keep_seconds else [])),
         mebibytes,
     )
 
@@ -117,14 +114,9 @@ class Buses:
     An instance can be shared by threads, and keeps working after fork().
     """
 
-    def __init__(
-        self, address: str | None, token: str, ca_file: str | None, name: str
-    ) -> None:
+    def __init__(self, address: str | None, token: str, ca_file: str | None, name: str) -> None:
         """Uses the headwayd at `address`, or the user's own if that is None."""
-        self.endpoint, self.is_users = (
-            Endpoint(address, token, ca_file),
-            address is None,
-        )
+        self.endpoint, self.is_users = Endpoint(address, token, ca_file), address is None
         self.endpoint.reached = _share_byte("reached", self.endpoint.address)
         self.endpoint.chosen = _share_byte("chosen", self.endpoint.address)
         self.pool = Pool(self.endpoint)
@@ -136,9 +128,7 @@ class Buses:
         self.groups: dict[str, _Look] = {}  # by queue
         self.looks: dict[str, _Look] = {}  # by bus
         self.has_control = False
-        self.is_queue: bool | None = (
-            None  # whether the task bus was a queue when last checked
-        )
+        self.is_queue: bool | None = None  # whether the task bus was a queue when last checked
         # Set only in a worker whose tasks can block the threads that extend leases.
         self.keeper: Keeper | None = None
 
@@ -172,15 +162,11 @@ class Buses:
 
     def call(self, call: Call[T], retry_for: float = 0) -> T:
         return carry_out(
-            with_retries(
-                call, 0 if retry_for and worker_life.is_patient() else retry_for
-            ),
+            with_retries(call, 0 if retry_for and worker_life.is_patient() else retry_for),
             self.send,
         )
 
-    def fetch(
-        self, method: str, target: str, body: Any = None, retry_for: float = 0
-    ) -> Any:
+    def fetch(self, method: str, target: str, body: Any = None, retry_for: float = 0) -> Any:
         return self.call(fetch(method, target, body, timeout=TIMEOUT), retry_for)
 
     def find(self, target: str, retry_for: float = 0) -> Json | None:
@@ -193,17 +179,13 @@ class Buses:
             return None
         return found
 
-    def read_page(
-        self, bus: str, retry_for: float = 0, **parameters: Any
-    ) -> Json | None:
+    def read_page(self, bus: str, retry_for: float = 0, **parameters: Any) -> Json | None:
         return self.find(with_query(f"{bus_path(bus)}/log", parameters), retry_for)
 
     def read_pages(
         self, bus: str, topics: list[str], after: str | None = None, **selection: Any
     ) -> Iterator[Json]:
-        while page := self.read_page(
-            bus, RETRY_FOR, topic=topics, after=after, **selection
-        ):
+        while page := self.read_page(bus, RETRY_FOR, topic=topics, after=after, **selection):
             yield page
             if not page["more"]:
                 break
@@ -216,11 +198,7 @@ class Buses:
         self.call(_calls.publish_many(bus, events), RETRY_FOR)
 
     def find_size_limit(self) -> int:
-        return int(
-            self.fetch("GET", "/capabilities", None, RETRY_FOR)["limits"][
-                "eventMaxBytes"
-            ]
-        )
+        return int(self.fetch("GET", "/capabilities", None, RETRY_FOR)["limits"]["eventMaxBytes"])
 
     def explain_size(self, what: str, size: int, error: Error) -> str:
         """Returns the error message for a publish that was refused with the status 413.
@@ -234,7 +212,9 @@ class Buses:
             if size > limit
             else error
         )
-        return f"the {what} is too large for Headway, with {size} bytes even when compressed; {cause}"
+        return (
+            f"the {what} is too large for Headway, with {size} bytes even when compressed; {cause}"
+        )
 
     def to_command(self, *words: str) -> str:
         return shlex.join(
@@ -257,9 +237,7 @@ class Buses:
             options: Json = {"storage": "persistent", **plan.options}
             options.update({} if size is None else {"keepBytes": size << 20})
             try:
-                self.call(
-                    _calls.put_bus(bus, options, "PUT", timeout=TIMEOUT), retry_for
-                )
+                self.call(_calls.put_bus(bus, options, "PUT", timeout=TIMEOUT), retry_for)
                 if size is None and plan.mebibytes:
                     log.warning(
                         'bus "%s" has the default keep-bytes, because %d MiB could not be reserved; '
@@ -305,9 +283,7 @@ class Buses:
         self._create(
             self.results,
             _plan_history(
-                keep_seconds,
-                *self._limit_sizes(self.results, RESULTS_MIB),
-                RESULTS_MIN_MIB,
+                keep_seconds, *self._limit_sizes(self.results, RESULTS_MIB), RESULTS_MIN_MIB
             ),
             retry_for,
         )
@@ -342,11 +318,7 @@ class Buses:
         same as the task bus. A caller that only revokes may have no permission on the task bus, so
         the control bus is tried next.
         """
-        for bus in (
-            [self.results]
-            if optional_bus == self.chords
-            else [self.tasks, self.control]
-        ):
+        for bus in [self.results] if optional_bus == self.chords else [self.tasks, self.control]:
             try:
                 if (description := self.describe(bus, retry_for)) is not None:
                     return bool(description["storage"] == "cluster")
@@ -405,9 +377,7 @@ class Buses:
         return _calls.to_position(bus) if bus else "0"
 
     def describe(self, bus: str, retry_for: float = 0) -> Json | None:
-        if (
-            look := self.looks.get(bus)
-        ) is None or time.monotonic() >= look.valid_until:
+        if (look := self.looks.get(bus)) is None or time.monotonic() >= look.valid_until:
             look = self.looks[bus] = _Look(
                 self.find(bus_path(bus), retry_for), time.monotonic() + TRUST_MIN
             )
@@ -421,9 +391,7 @@ class Buses:
             log.warning(
                 'bus "%s" can drop tasks; to keep them all, run: %s',
                 self.tasks,
-                self.to_command(
-                    "set", self.tasks, f"--storage={storage}", "--when-full=refuse"
-                ),
+                self.to_command("set", self.tasks, f"--storage={storage}", "--when-full=refuse"),
             )
         self.is_queue = is_queue
 
@@ -431,9 +399,7 @@ class Buses:
         """Creates the task bus if it is missing."""
         bus = self.find(bus_path(self.tasks))
         if bus is None:
-            self._create(
-                self.tasks, _Plan({"whenFull": "refuse"}, ("--queue",), (QUEUE_MIB,))
-            )
+            self._create(self.tasks, _Plan({"whenFull": "refuse"}, ("--queue",), (QUEUE_MIB,)))
         self._check_tasks(bus)
 
     # Groups
@@ -500,9 +466,7 @@ class Buses:
                 "group_exists",
             )
         self.groups[queue] = _Look(
-            group,
-            began
-            + min(max(TRUST_FACTOR * (time.monotonic() - began), TRUST_MIN), TRUST_MAX),
+            group, began + min(max(TRUST_FACTOR * (time.monotonic() - began), TRUST_MIN), TRUST_MAX)
         )
         if self.is_queue is None:
             self._check_tasks(self.find(bus_path(self.tasks)))
@@ -527,9 +491,7 @@ class Buses:
 
 
 @functools.lru_cache(maxsize=32)
-def _share(
-    address: str, is_users: bool, token: str, ca_file: str | None, name: str
-) -> Buses:
+def _share(address: str, is_users: bool, token: str, ca_file: str | None, name: str) -> Buses:
     return Buses(None if is_users else address, token, ca_file, name)
 
 

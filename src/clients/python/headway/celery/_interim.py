@@ -69,17 +69,13 @@ class InterimStates:
 
     def __init__(self, states: States, topic: str) -> None:
         self.states, self.backend, self.topic = states, states.backend, topic
-        self.digests: dict[
-            str, bytes
-        ] = {}  # the hashes of the large members of the previous state
+        self.digests: dict[str, bytes] = {}  # the hashes of the large members of the previous state
         self.n_children = 0  # the number of children in the previous state
         self.pieces: _Pieces | None = None
         self.pieces_end = 0  # `n_bytes` just after the pieces were written
         self.lock = threading.RLock()  # the threads of a task can share a backend
         self.n_bytes = 0
-        self.checks_at: float = (
-            CHECK_BYTES  # the `n_bytes` above which _check_share() runs
-        )
+        self.checks_at: float = CHECK_BYTES  # the `n_bytes` above which _check_share() runs
 
     def _tally(self, data: Any) -> None:
         self.n_bytes += len(encode(data))
@@ -91,16 +87,11 @@ class InterimStates:
         """
         previous, self.digests, sizes = self.digests, {}, {}
         for name in filter(meta.get, BOOKKEEPING):
-            if (
-                len(encoded := to_bytes(self.backend.encode([meta[name]])))
-                < BULK_BYTES_MIN
-            ):
+            if len(encoded := to_bytes(self.backend.encode([meta[name]]))) < BULK_BYTES_MIN:
                 continue
             if name == "children":
                 repeated = _digest_children(meta[name][: self.n_children])
-                self.digests[name], self.n_children = _digest_children(meta[name]), len(
-                    meta[name]
-                )
+                self.digests[name], self.n_children = _digest_children(meta[name]), len(meta[name])
             else:
                 repeated = self.digests[name] = hashlib.sha256(encoded).digest()
             if repeated == previous.get(name):
@@ -123,9 +114,7 @@ class InterimStates:
         if len(payload) <= LAST_CHILDREN_BYTES_MAX:
             return pieces
         buses = self.states.buses
-        series = extend_series(
-            buses, buses.results, pieces.series, payload, self._tally
-        )
+        series = extend_series(buses, buses.results, pieces.series, payload, self._tally)
         return dataclasses.replace(pieces, n_children=len(children), series=series)
 
     def _choose_pieces(self, old: _Pieces | None, meta: Json) -> _Pieces | None:
@@ -134,11 +123,7 @@ class InterimStates:
             return None
         if old is not None and old.names <= sizes.keys() and old.will_last(bus):
             if not self._is_worth_renewing(old, sizes):
-                return (
-                    self._add_children(old, meta["children"])
-                    if "children" in old.names
-                    else old
-                )
+                return self._add_children(old, meta["children"]) if "children" in old.names else old
         bulk = self.backend.encode({name: meta[name] for name in sizes})
         reference = write_pieces(buses, buses.results, bulk, self._tally)
         self.pieces_end = self.n_bytes
@@ -156,23 +141,14 @@ class InterimStates:
         if pieces is None:
             return False
         backend, reference = self.backend, pieces.reference
-        rest = {
-            **meta,
-            **{name: {} if name == "kwargs" else [] for name in pieces.names},
-        }
-        last = (
-            meta["children"][pieces.n_children :] if "children" in pieces.names else []
-        )
+        rest = {**meta, **{name: {} if name == "kwargs" else [] for name in pieces.names}}
+        last = meta["children"][pieces.n_children :] if "children" in pieces.names else []
         if pieces.series or last:
             rest[LATER_CHILDREN] = {"series": pieces.series, "last": last}
-        if isinstance(
-            data := to_data(backend.encode(rest), backend.content_type), dict
-        ):
+        if isinstance(data := to_data(backend.encode(rest), backend.content_type), dict):
             data["pieces"] = reference
         else:
-            data = to_data(
-                backend.encode({**rest, INNER_PIECES: reference}), backend.content_type
-            )
+            data = to_data(backend.encode({**rest, INNER_PIECES: reference}), backend.content_type)
         try:
             self.states.publish(topic, data)
         except Error as error:
@@ -200,9 +176,7 @@ class InterimStates:
     def write(self, topic: str, payload: str | bytes) -> None:
         is_small = len(payload) < BULK_BYTES_MIN
         with self.lock:
-            if is_small or not self._write_without_bulk(
-                topic, self.states.load(payload)
-            ):
+            if is_small or not self._write_without_bulk(topic, self.states.load(payload)):
                 self.states.write(topic, payload, self._tally)
         if self.n_bytes > self.checks_at:
             self._check_share()
