@@ -270,6 +270,30 @@ class FullStore(SpaceCase):
             self.daemon.errors(), '"b" has dropped .*raise the setting store-max-bytes'
         )
 
+    def test_a_backlog_on_a_lifted_bus_pushes_no_other_bus_out(self) -> None:
+        self.begin("store-max-bytes=64M")
+        self.create("small", DURABLE, 2)
+        self.create("b", LIFTED)
+        self.add_group("b")
+        self.fill("b", 72)
+        self.publish("small")
+        self.assert_whole("small")
+        wait_until(lambda: sum(self.count_jobs("b")) == 72 * EVENTS_PER_MIB, "the count of jobs")
+        waiting, lost = self.count_jobs("b")
+        self.assertGreater(waiting, 32 * EVENTS_PER_MIB)
+        self.assertGreater(lost, 0)
+
+    def test_no_other_bus_pays_while_the_jobs_of_a_trim_are_being_dropped(self) -> None:
+        """Each trim passes more small jobs than the groups can examine in one turn."""
+        batch = b'{"topic":"t","data":1}\n' * 4000
+        self.begin("store-max-bytes=96M")
+        self.create("small", DURABLE, 2)
+        self.create("b", LIFTED)
+        self.add_group("b")
+        while self.describe("b")["firstEventId"] < 150_000:
+            self.call("POST", "/bus/b/events", batch, Content_Type="application/x-ndjson")
+        self.assert_whole("small")
+
 
 if __name__ == "__main__":
     main()
