@@ -4,7 +4,7 @@
 #include "cli/jobs/confirm.h"
 
 #include "cli/dbus.h"
-#include "cli/jobs/group.h"
+#include "cli/jobs/group-counts.h"
 
 #include <glib/gi18n.h>
 #include <stdio.h>

@@ -11,6 +11,7 @@
 #include "base/zone.h"
 #include "cli/dbus.h"
 #include "cli/jobs/confirm.h"
+#include "cli/jobs/group-counts.h"
 #include "cli/jobs/group-options.h"
 #include "cli/jobs/run/disk.h"
 #include "cli/jobs/run/resume.h"
@@ -272,44 +273,6 @@ hw_cli_groups_append_summary (GVariant *groups, GString *text)
     }
 }
 
-static guint64
-count_unfinished (GVariant *group)
-{
-  return hw_cli_dbus_get_number (group, "waiting") + hw_cli_dbus_get_number (group, "in-flight") +
-         hw_cli_dbus_get_number (group, "retrying") + hw_cli_dbus_get_number (group, "failed");
-}
-
-guint64
-hw_cli_groups_count_unfinished (GVariant *groups, const char *name)
-{
-  guint64 n_jobs = 0;
-
-  for (gsize i = 0; i < g_variant_n_children (groups); i++)
-    {
-      g_autoptr (GVariant) group = g_variant_get_child_value (groups, i);
-
-      if (name == NULL || hw_cli_dbus_has_text (group, "name", name))
-        n_jobs += count_unfinished (group);
-    }
-  return n_jobs;
-}
-
-guint64
-hw_cli_groups_sum (GVariant *groups, const char *name, const char *key)
-{
-  guint64 sum = 0;
-
-  for (gsize i = 0; i < g_variant_n_children (groups); i++)
-    {
-      g_autoptr (GVariant) group = g_variant_get_child_value (groups, i);
-      g_autofree char *found = hw_cli_dbus_dup_text (group, "name");
-
-      if (name == NULL || g_str_equal (found, name))
-        sum += hw_cli_dbus_get_number (group, key);
-    }
-  return sum;
-}
-
 void
 hw_cli_jobs_say_unchanged (GVariant *jobs, gboolean is_retry, const char *const *states)
 {
@@ -446,7 +409,7 @@ delete_group (const Request *request)
 {
   g_autoptr (GVariant) group = headway_client_describe_group (request->client, request->bus,
                                                               request->group, NULL, NULL);
-  guint64 n_jobs = group != NULL ? count_unfinished (group) : 0;
+  guint64 n_jobs = group != NULL ? hw_cli_group_count_unfinished (group) : 0;
   g_autoptr (GString) json = g_string_new ("{\"name\":");
   g_autoptr (GError) error = NULL;
 

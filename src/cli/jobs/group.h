@@ -12,11 +12,6 @@ G_BEGIN_DECLS
 void hw_cli_groups_append_json (GVariant *groups, GString *json);
 /* Appends one line for each group, with a newline before each line instead of after it. */
 void hw_cli_groups_append_summary (GVariant *groups, GString *text);
-/* Returns the jobs that are waiting, in flight, retrying or failed in the group @name, or in all
- * groups if @name is NULL. */
-guint64 hw_cli_groups_count_unfinished (GVariant *groups, const char *name);
-/* Returns the counter @key of the group @name, or its sum over all groups if @name is NULL. */
-guint64 hw_cli_groups_sum (GVariant *groups, const char *name, const char *key);
 /* Returns: (transfer full) (nullable): one line that says why the jobs of the group @name, or of
  * any group if it is NULL, do not start. @groups: (nullable). */
 char *hw_cli_groups_dup_obstacles (GVariant *groups, const char *name);

@@ -136,6 +136,13 @@ hw_groups_examine (HwGroups *self, guint64 first_id)
 
 /* --- Changes of the retention ---------------------------------------------------------------- */
 
+guint64
+hw_groups_measure_unfinished (const HwGroups *self)
+{
+  return self->scan->is_running ? MAX (self->unfinished.bytes, self->log->stored_bytes)
+                                : self->unfinished.bytes;
+}
+
 HwJobExtent
 hw_groups_get_extent (const HwGroups *self)
 {
