@@ -56,6 +56,10 @@ class Moving(RunCase):
         self.assertEqual(self.storage(), "durable")
         self.assertNotIn("expireSeconds", self.describe())
 
+    def test_an_event_that_the_command_refuses_creates_no_bus(self):
+        self.headway("pub", "b", "t", "{", "--in=1d", status=2)
+        self.headway("info", "b", status=1)
+
     def test_only_a_request_for_nothing_but_persistence_brings_back_a_closed_queue(self):
         for connection in [], [f"--http={self.unix_url}"]:
             for command, expected in [

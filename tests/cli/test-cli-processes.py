@@ -353,8 +353,10 @@ class Cancelling(ProcessCase):
 
 
 class Unit(ProcessCase):
-    def run_unit(self):
-        return self.run_headway("work", "jobs", "g", "--unit", "--until-empty", "--", "cat")
+    def run_unit(self, status=0):
+        return self.run_headway(
+            "work", "jobs", "g", "--unit", "--until-empty", "--", "cat", status=status
+        )
 
     def replace_bus(self):
         self.run_headway("close", "jobs")
@@ -367,8 +369,9 @@ class Unit(ProcessCase):
         self.run_headway("group", "delete", "jobs", "g")
         self.restart_daemon()
         self.assertEqual(
-            self.run_unit(), ("", 'headway: group "g" of bus "jobs" was deleted; exiting\n')
+            self.run_unit(1), ("", 'headway: group "g" of bus "jobs" was deleted; exiting\n')
         )
+        self.run_headway("work", "jobs", "g", "--unit", "--", "cat")
         self.run_headway("group", "create", "jobs", "g", "--from=oldest")
         self.assertEqual(self.run_unit()[0], "1\n")
 
@@ -383,7 +386,7 @@ class Unit(ProcessCase):
         self.run_headway("group", "delete", "jobs", "g")
         self.assertEqual(worker.wait_exit(), 0)
         self.replace_bus()
-        self.assertEqual(self.run_unit()[0], "")
+        self.assertEqual(self.run_unit(1)[0], "")
 
     def test_the_actions_take_no_value(self):
         self.env["PATH"] = self.folder

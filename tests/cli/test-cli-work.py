@@ -305,6 +305,19 @@ class Work(Case):
         self.let_go()
         self.assertEqual((worker.wait_exit(), self.counts("moved")), (0, {"done": 2}))
 
+    def test_a_new_group_of_the_same_name_does_not_make_a_drain_succeed(self):
+        self.publish(3)
+        worker = self.hold("--until-empty")
+        worker.wait_lines(1)
+        worker.process.send_signal(signal.SIGSTOP)
+        self.run_headway("group", "delete", "jobs", "g")
+        self.run_headway("group", "create", "jobs", "g", "--from=now")
+        self.publish(1)
+        worker.process.send_signal(signal.SIGCONT)
+        self.let_go()
+        self.assertEqual((worker.wait_exit(), self.counts()), (1, {"done": 1}))
+        worker.wait_error('group "g" of bus "jobs" was deleted')
+
     def test_restart_repeats_nothing(self):
         self.publish(2)
         worker = self.hold("--until-empty")

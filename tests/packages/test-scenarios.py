@@ -1082,6 +1082,36 @@ class Scenarios(rig.Case):
         self.daemon.call("DELETE", "/bus/q")
         self.assertEqual(driver.error(tag)["code"], "closed")
 
+    def drain_across_replacement(self, path, **options):
+        """Deletes `path` and sets up the queue again during the first job. Returns the code."""
+        self.queue({"hang": True}, {}, {})
+        driver = self.drive()
+        # An extension that finds no group would end the worker before its last check.
+        self.proxy.spoil("/extend", (503, {}, ""), 1000)
+        tag = driver.work(untilEmpty=True)
+        driver.expect("started")
+        self.daemon.call("DELETE", path)
+        wait_for(lambda: self.daemon.ask("PUT", "/bus/q", QUEUE)[0] != 410, "the free name")
+        self.queue({}, {}, **options)
+        driver.send("finish", id=1)
+        return driver.error(tag)["code"]
+
+    @uses("package")
+    def test_until_empty_fails_when_the_bus_is_replaced(self):
+        self.assertEqual(self.drain_across_replacement("/bus/q"), "closed")
+
+    @uses("package")
+    def test_until_empty_fails_when_the_group_is_replaced(self):
+        self.assertEqual(self.drain_across_replacement(GROUP, **{"from": "now"}), "jobs_lost")
+
+    @uses("package")
+    def test_until_empty_fails_when_the_bus_is_closed_before_the_last_check(self):
+        self.queue({})
+        answer = json.dumps({"code": "session_not_found", "error": "no such bus"})
+        self.proxy.spoil(f"GET {GROUP} ", (404, {"Content-Type": "application/json"}, answer))
+        driver = self.drive()
+        self.assertEqual(driver.error(driver.work(untilEmpty=True))["code"], "closed")
+
     @uses("package")
     def test_until_empty_fails_when_jobs_were_lost(self):
         self.daemon.call("PUT", "/bus/q", {"ringSize": 16, "ringMaxBytes": 65536})

@@ -46,6 +46,7 @@ class Taker:
     ) -> None:
         self.group, self.leases, self.terms, self.on_jobs = group, leases, terms, on_jobs
         self.has_loss = False  # headwayd has reported lost jobs
+        self.epoch: str | None = None  # of the bus, when the worker joined its group
         self.poll_ms = LONG_POLL_MS if terms.can_hang_up else SHORT_POLL_MS
         self.connection = connect(group.endpoint)
         self.should_stop = leases.owner.should_stop
@@ -53,7 +54,7 @@ class Taker:
     def run(self) -> None:
         leases = self.leases
         if self.terms.group_options is not None:
-            self._join(self.terms.group_options)
+            self.epoch = self._join(self.terms.group_options)
         backoff, is_drained = Backoff(), leases.slots.polls_without_slot
         while (take := self._prepare(is_drained)) is not None:
             members, acks = take
@@ -106,7 +107,7 @@ class Taker:
         with self.leases.lock:
             self.leases.can_take.wait_for(self.should_stop, backoff.next(error))
 
-    def _join(self, options: Json) -> None:
+    def _join(self, options: Json) -> str | None:
         group, backoff, is_bus_awaited = self.group, Backoff(), False
         while not self.should_stop():
             try:
@@ -124,6 +125,7 @@ class Taker:
                     error,
                     f'waiting for group "{group.name}" of bus "{group.bus}": {error}',
                 )
+        return None
 
     def _prepare(self, is_drained: bool) -> tuple[Json, Values] | None:
         """Waits until a take is due, and returns its members and acknowledgments.
