@@ -66,6 +66,9 @@ typedef struct
   HwLedger *frames;                /* owned: of those streams, at the last count */
   HwLedger *held;                  /* owned: the same with the queues and filters */
   gsize wanted_bytes; /* in `held`, of the last account whose streams that count wanted; 0: none */
+  /* Of the events that the store has yet to file. It keeps them within the memory that history and
+   * state leave free, so nothing is shed for them. */
+  guint64 staged_bytes;
   HwShedding rings;
   guint64 counts[HW_N_COUNTS]; /* the sums over all buses */
 } HwMemory;

@@ -3,8 +3,9 @@
  *
  * Retention first advances the first id of a log, which hides the earlier events at once. The store
  * deletes and overwrites their rows later, a few per transaction, so that publishers do not wait
- * for it. That is called sweeping. A cleanup pass then compacts the database and empties the
- * write-ahead log, which still has copies of the rows. */
+ * for it. That is called sweeping. Arrivals and the write-ahead log still have copies of the rows.
+ * So a cleanup pass lets transactions file the older tails and delete their arrivals, and then
+ * compacts the database and empties the write-ahead log. */
 #include "config.h"
 
 #include "store/store-private.h"
@@ -134,6 +135,24 @@ on_compacted (const GError *error, gpointer data)
     end_backup (self, error->message);
 }
 
+/* Goes on with the pass if the tails and arrivals from before it are gone, or a transaction has
+ * failed with
+ * @error, (nullable). */
+static void
+compact_if_filed (HwStateStore *store, const GError *error)
+{
+  HwCleanup *self = &store->cleanup;
+
+  if (error == NULL && store->unfiled.start < self->file_before)
+    return;
+  self->file_before = 0;
+  if (error != NULL)
+    on_compacted (error, store);
+  else
+    hw_disk_compact (store->disk, &self->result, on_compacted, store);
+}
+
+/* A backup needs the filing too, so that its table `commits` has all earlier events. */
 static void
 begin_pass (HwStateStore *store)
 {
@@ -143,8 +162,12 @@ begin_pass (HwStateStore *store)
     self->next_us = g_get_monotonic_time () + PASS_INTERVAL_US;
   self->is_running = self->has_started = TRUE;
   self->result = (HwCompaction){ .has_deleted = self->is_due };
+  if (self->is_due || self->backup_step == HW_BACKUP_COMPACTING)
+    self->file_before = store->unfiled.end;
   self->is_due = FALSE;
-  hw_disk_compact (store->disk, &self->result, on_compacted, store);
+  compact_if_filed (store, NULL);
+  if (self->file_before > 0)
+    hw_commits_begin (store);
 }
 
 static void
@@ -194,6 +217,8 @@ hw_cleanup_note_commit (HwStateStore *store, const GError *error)
     if (((const HwPart *) g_ptr_array_index (transaction->parts, i))->is_deleted &&
         !self->has_warned)
       self->next_us = 0;
+  if (self->file_before > 0)
+    compact_if_filed (store, error);
   /* Only a backup and the first pass proceed right after a commit. All other passes begin on the
    * periodic tick, so that several deletions share one pass. */
   if (self->backup_step != HW_BACKUP_NONE || !self->has_started)

@@ -3,11 +3,13 @@
  *
  * The folder HEADWAY_DISK holds what the disk has truly got of headway.db and its log. A file
  * `mode` in it says how the disk behaves: `full`, `quota`, `broken` (writes fail), `unreadable`,
- * `unsynced` (syncs fail) or `slow` (a sync waits for another mode). As in Linux, a page whose sync
- * has failed is clean afterwards, and no later sync brings it to the disk. */
+ * `unsynced` (syncs fail), `slow` (a sync waits for another mode) or `fatal N` (the process is
+ * killed in its Nth sync in that mode). As in Linux, a page whose sync has failed is clean
+ * afterwards, and no later sync brings it to the disk. */
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -54,8 +56,9 @@ find_file (int fd)
   return -1;
 }
 
+/* Returns what follows @mode in the file, as a number: 0 if nothing does, -1 in another mode. */
 static int
-is_mode (const char *mode)
+read_mode (const char *mode)
 {
   char path[4096], text[16] = "";
   int fd;
@@ -63,11 +66,18 @@ is_mode (const char *mode)
   snprintf (path, sizeof path, "%s/mode", getenv ("HEADWAY_DISK"));
   fd = open (path, O_RDONLY | O_CLOEXEC);
   if (fd < 0)
-    return 0;
+    return -1;
   if (read (fd, text, sizeof text - 1) < 0)
     abort ();
   close (fd);
-  return strcmp (text, mode) == 0;
+  return strncmp (text, mode, strlen (mode)) == 0 ? (int) strtol (text + strlen (mode), NULL, 10)
+                                                  : -1;
+}
+
+static int
+is_mode (const char *mode)
+{
+  return read_mode (mode) == 0;
 }
 
 ssize_t
@@ -147,10 +157,13 @@ wait_while_slow (void)
 int
 fdatasync (int fd)
 {
+  static int n_fatal;
   int file = find_file (fd);
 
   if (file < 0)
     return 0;
+  if (read_mode ("fatal") > 0 && ++n_fatal >= read_mode ("fatal"))
+    raise (SIGKILL);
   wait_while_slow ();
   if (is_mode ("unsynced"))
     {

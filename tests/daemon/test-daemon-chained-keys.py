@@ -162,8 +162,8 @@ class Crashes(ChainCase):
                     counts[prefix], outcomes = counts[prefix] + 1, (PUBLISHED,)
 
         counts = dict.fromkeys("abc", 0)
-        self.create()
-        for number, release in enumerate(releases * (10 if IS_LONG else 1)):
+        self.create(release=releases[0])
+        for number, release in enumerate(releases + [None] * (36 if IS_LONG else 0)):
             goal = min(counts.values()) + 3 + number
             with concurrent.futures.ThreadPoolExecutor(len(counts)) as pool:
                 runs = [pool.submit(publish, prefix) for prefix in counts]
@@ -177,7 +177,8 @@ class Crashes(ChainCase):
             # An old release would publish a late copy again.
             for prefix, count in counts.items() if release is None else ():
                 late = send_all(self.daemon, [0, *range(count - 3, count)], prefix)
-                self.assertEqual(late[0], REFUSED)
+                # An old release has kept the first key.
+                self.assertEqual(late[0], DUPLICATE if releases[0] else REFUSED)
                 self.assertLessEqual(set(late), {DUPLICATE, REFUSED})
         for prefix, count in counts.items():
             self.assertIn(send(self.daemon, count, prefix), (PUBLISHED, DUPLICATE))
@@ -189,12 +190,12 @@ class Crashes(ChainCase):
 
     @long
     @needs("release:0.9.0")
-    def test_retries_and_late_copies_between_releases(self):
-        self.run_through_crashes(["0.9.0", None, None, "0.9.0", "0.9.0", None])
+    def test_retries_and_late_copies_across_an_upgrade(self):
+        self.run_through_crashes(["0.9.0", "0.9.0", None, None])
 
     @long
     @needs("release:0.9.0")
-    def test_late_copies_after_an_upgrade_and_a_downgrade(self):
+    def test_late_copies_after_an_upgrade(self):
         self.create(release="0.9.0")
         self.check(range(3), PUBLISHED)
         self.restart()
@@ -203,10 +204,7 @@ class Crashes(ChainCase):
             # The predecessor of key 2 is known, because the old release has kept it.
             self.check(range(5), DUPLICATE, DUPLICATE, REFUSED, REFUSED, DUPLICATE)
             self.restart()
-        self.restart(release="0.9.0")
-        self.check([4, 5, 4], DUPLICATE, PUBLISHED, DUPLICATE)
-        self.assertEqual(stored(self.daemon), [*range(6)])
-        self.check([3], PUBLISHED)
+        self.assertEqual(stored(self.daemon), [*range(5)])
 
 
 if __name__ == "__main__":

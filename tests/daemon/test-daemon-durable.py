@@ -235,7 +235,8 @@ class DurableTest(DurableCase):
         client = self.client()
         client.create("orders", storage=DURABLE, ring_size=GLib.Variant("u", 1))
         for _ in range(9):
-            client.publish("orders")
+            # An event of this size keeps its own row.
+            client.publish("orders", json.dumps("x" * 3000))
         self.assert_clean(daemon)
         with contextlib.closing(sqlite3.connect(os.path.join(self.folder, "state", "headway.db"))) as file, file:
             file.execute("UPDATE commits SET time = time + 1 WHERE last IN (4, 5)")

@@ -207,7 +207,7 @@ class KeysTest(StorageCase):
         epoch = self.call("GET")["epoch"]
         self.publish(range(1, 301))
         self.publish(range(1, 4), bus="other")
-        self.assertIn(self.crash_and_count_key_records(), range(300))
+        self.assertIn(self.crash_and_count_key_records(), range(303))
         self.publish(range(301, 304))
         self.restart(is_crash=True)
         self.restart(is_crash=True)
@@ -267,13 +267,13 @@ class KeysTest(StorageCase):
 
     def test_a_damaged_key_goes_with_its_event(self) -> None:
         self.begin(storage="durable")
-        self.publish(range(1, 4))
+        self.publish(range(1, 4), size=3000)
         self.daemon.close()
         (facts,), = self.sql("SELECT facts FROM commits WHERE last = 3")
         self.assertIn(b"3 k3 3 ", facts)
         self.sql("UPDATE commits SET facts = ? WHERE last = 3", facts.replace(b" k3 ", b" k4 "))
         self.daemon = self.run_daemon(*self.options)
-        self.assertGreater(min(self.publish(range(3, 5))), 3)
+        self.assertGreater(min(self.publish(range(3, 5), size=3000)), 3)
 
 
 @long(also_small=True)
@@ -534,7 +534,7 @@ class ChangeTest(StorageCase):
     def test_a_bus_with_damaged_events_does_not_move(self) -> None:
         self.begin(storage="durable")
         for _ in range(3):
-            self.post({})
+            self.post({"data": "x" * 3000})
         self.assert_clean(self.daemon)
         self.sql("UPDATE commits SET time = time + 1 WHERE last = 2")
         self.daemon = self.run_daemon()
@@ -582,7 +582,7 @@ class FilesTest(StorageCase):
     def test_a_later_format_ends_the_start_and_stays_untouched(self) -> None:
         self.begin()
         self.assert_clean(self.daemon)
-        for number in (10, 11):
+        for number in (12, 13):
             with contextlib.closing(sqlite3.connect(f"{self.folder}/state/headway.db")) as file:
                 file.executescript(f"PRAGMA locking_mode = EXCLUSIVE; PRAGMA user_version = {number}")
                 after_crash = self.files()
@@ -600,7 +600,7 @@ class FilesTest(StorageCase):
         self.assertGreaterEqual(self.post({})["lastId"], first_new_id)
         self.assertNotIn(b"private-text", self.back_up())
         self.assertFalse(any(b"private-text" in data for data in self.files().values()))
-        self.assertEqual(self.sql("PRAGMA user_version", path="copy.db"), [(9,)])
+        self.assertEqual(self.sql("PRAGMA user_version", path="copy.db"), [(11,)])
 
     def copy_full_fixture(self, fixture: str = "format-2-full", **targets: str) -> None:
         for name in ("state", "run"):
@@ -703,7 +703,7 @@ class FilesTest(StorageCase):
         self.begin(storage="durable")
         self.call("PUT", "", {"storage": "durable"}, 201, bus="other")
         for bus in ("b", "b", "other"):
-            self.post({}, bus=bus)
+            self.post({"data": "x" * 3000}, bus=bus)
         self.daemon.close()
         self.sql("UPDATE commits SET time = time + 1 WHERE last = 2")
         self.daemon = self.run_daemon()

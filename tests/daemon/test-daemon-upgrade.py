@@ -456,5 +456,28 @@ class Killed010Test(Checks010, Killed09Test):
             self.daemon.close()
 
 
+class Killed11Test(FixtureCase):
+    fixture = STATES / "format-11-killed"
+
+    def repeat(self, bus, key, data, **headers):
+        event = {"topic": "t", "data": data, "principal": "shop"}
+        return self.call("POST", f"{bus}/events", event, Idempotency_Key=key, **headers)
+
+    def test_staged_events_and_their_keys_outlast_a_further_crash(self):
+        mixed = ["1", "2".ljust(20_000), "3".ljust(3000), *"456789"]
+        for _ in range(2):
+            self.daemon = self.run_daemon()
+            self.assertEqual(self.call("GET", "mixed")["epoch"], self.saved["epoch"])
+            self.assertEqual([each["data"] for each in self.read_log("mixed", 0)], mixed)
+            for number, data in enumerate(mixed, 1):
+                answer = self.repeat("mixed", f"order/{number}", data)
+                self.assertEqual(answer, {"id": number, "duplicate": True})
+            for bus in (f"user{number}" for number in range(30)):
+                self.assertEqual([each["data"] for each in self.read_log(bus, 0)], ["1", "2", "3"])
+                answer = self.repeat(bus, "answer.3", "3", Prefer="chained-keys")
+                self.assertEqual(answer, {"id": 3, "duplicate": True})
+            self.daemon.close()
+
+
 if __name__ == "__main__":
     main()
