@@ -105,6 +105,11 @@ TABLE = Table(
             cell.disruption in VISITS
             and (cell.bus not in ("missing", "closed") or cell.time != "first")
         ),
+        "a restored database knows nothing of a later bus, nor does a reader without its events": (
+            lambda cell: (cell.disruption, cell.bus, cell.time) == ("backup", "missing", "first")
+            and cell.storage != "cluster"
+            and cell.publishes != "after"
+        ),
         "the bus has events before its close": lambda cell: (
             cell.disruption in VISITS and cell.publishes == "after"
         ),
