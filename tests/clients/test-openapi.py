@@ -221,7 +221,7 @@ VALID = {
 # Some requests ignore these, and so accept any value.
 IGNORED = {"presence", "Last-Event-ID"}
 # Refusals that are due to the clock, the settings or the state of the server.
-STATE = '366 days. ahead|in early 1970|no token named|"keep-bytes" requires storage|when-full "refuse" requires storage'
+STATE = '366 days. ahead|in early 1970|no token named|unfinished jobs|"keep-bytes" requires storage|when-full "refuse" requires storage'
 # A schema cannot relate a parameter to another one or to the body.
 NEEDS_PARAMETER = "requires a key|presence=NAME"
 CLASH_OF_PARAMETERS = "selects among retrying jobs|requires (mode|format|.cron)|implies eviction|expected either|is for scheduled events"

@@ -44,7 +44,7 @@ class StoreTest(LimitsCase):
             for _ in range(3):
                 self.call("POST", "orders/events", [event(1000)] * 100)
             self.call(
-                "PATCH", bus, {"keepSeconds": 3600 + self.call("GET", "orders")["lastEventId"]}
+                "PATCH", bus, {"expireSeconds": 3600 + self.call("GET", "orders")["lastEventId"]}
             )
             if group_to_delete is not None:
                 self.call("DELETE", f"{bus_to_close}/groups/{group_to_delete}")
