@@ -800,7 +800,8 @@ class AnyServiceTest(BridgeCase):
         service.change("/o", THING, A=V("s", "small"))
         self.expect(self.values, {"S.o.Thing": {"A": "small"}})
         self.stop_bridge(self.bridge)
-        self.assertRegex(self.log.read_text(), r"not published: 1.*S\.o\.Thing")
+        # The bridge reads the interface again after the signal, and may still find the large value.
+        self.assertRegex(self.log.read_text(), r"not published: [12];.*S\.o\.Thing")
 
     def test_it_waits_for_headwayd_and_exits_without_its_message_bus(self) -> None:
         self.service(
