@@ -88,8 +88,6 @@ hw_expired_note_return (HwEngine *engine,
     }
   if (options->is_unreserved && !former->is_unreserved)
     g_string_append (changes, ", no room is reserved for keep-bytes");
-  if (hw_bus_options_is_lifted (former) && !hw_bus_options_is_lifted (options))
-    g_string_append (changes, ", keep-seconds no longer lifts keep-bytes");
   if (changes->len == 0)
     return;
   summary_add (&engine->unrestored, g_strdup_printf ("\"%s\":%s", name, changes->str + 1));

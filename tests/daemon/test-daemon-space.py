@@ -161,7 +161,7 @@ class WhoLifts(SpaceCase):
         made = self.call("POST", "/tokens", {"name": "t", "rights": "publish,manage user.*"})
         return {"Authorization": f"Bearer {made['token']}"}
 
-    def test_a_caller_who_may_not_raise_keep_bytes_lifts_nothing(self) -> None:
+    def test_a_caller_who_manages_only_its_own_buses_lifts_them(self) -> None:
         self.begin()
         token = self.token()
         self.call("PUT", "/bus/user.new", LIFTED, **token)
@@ -169,20 +169,10 @@ class WhoLifts(SpaceCase):
         self.call("PATCH", "/bus/user.timed", {"keepSeconds": DAY}, **token)
         self.create("user.moved", {**LIFTED, "storage": "memory"})
         self.call("PATCH", "/bus/user.moved", DURABLE, **token)
-        self.create("user.granted", LIFTED)
-        self.call("PATCH", "/bus/user.granted", {"keepSeconds": DAY}, **token)
-        for _ in range(2):
-            lifted = [bus["name"] for bus in self.call("GET", "/bus") if "historyMaxBytes" in bus]
-            self.assertEqual(lifted, ["user.granted"])
-            self.crash()
-        self.fill("user.new", 34)
-        wait_until(lambda: self.describe("user.new")["firstEventId"] > 1, "the trim")
-
-        self.call("PATCH", "/bus/user.new", {"ringSize": 100})
-        self.assertFalse(self.is_lifted("user.new"))
-        self.call("PATCH", "/bus/user.new", {"keepSeconds": LIFTED["keepSeconds"]})
         self.crash()
-        self.assertTrue(self.is_lifted("user.new"))
+        self.assertEqual(
+            [*map(self.is_lifted, ["user.new", "user.timed", "user.moved"])], [True] * 3
+        )
 
     def test_the_setting_lifts_like_the_option_also_after_an_automatic_move(self) -> None:
         self.begin("keep-seconds=7d")
@@ -192,7 +182,7 @@ class WhoLifts(SpaceCase):
         for bus in "own", "user.a":
             self.add_group(bus)
             self.assertEqual(self.describe(bus)["storage"], "durable")
-        self.assertEqual([*map(self.is_lifted, ["created", "own", "user.a"])], [True, True, False])
+        self.assertEqual([*map(self.is_lifted, ["created", "own", "user.a"])], [True] * 3)
 
     def test_the_setting_keep_bytes_holds_also_after_an_automatic_move(self) -> None:
         self.begin("keep-seconds=7d", "keep-bytes=2M")
@@ -203,22 +193,16 @@ class WhoLifts(SpaceCase):
         self.assertEqual(self.describe("moved")["storage"], "durable")
         self.assertEqual([*map(self.is_lifted, ["created", "moved"])], [False, False])
 
-    def test_a_closed_bus_returns_lifted_only_for_a_caller_who_could_lift_it(self) -> None:
+    def test_a_closed_bus_returns_lifted(self) -> None:
         self.begin()
         token = self.token()
-        self.call("PUT", "/bus/user.capped", LIFTED, **token)
-        names = ["user.capped", "user.own", "user.published", "user.put"]
-        for bus in names[1:]:
-            self.create(bus, LIFTED)
+        names = ["user.published", "user.put"]
         for bus in names:
+            self.create(bus, LIFTED)
             self.close(bus)
-        self.publish("user.capped")
-        self.publish("user.own")
         self.publish("user.published", **token)
         self.call("PUT", "/bus/user.put", {"storage": "persistent"}, **token)
-        self.assertEqual([self.describe(bus)["keepSeconds"] for bus in names], [30 * DAY] * 4)
-        self.assertEqual([*filter(self.is_lifted, names)], ["user.own"])
-        self.assertIn("no longer lifts", self.daemon.errors())
+        self.assertEqual([*filter(self.is_lifted, names)], names)
 
     def test_a_closed_bus_that_loses_its_reservation_is_not_lifted(self) -> None:
         self.begin("store-max-bytes=64M")

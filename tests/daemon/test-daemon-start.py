@@ -105,6 +105,13 @@ class CommandLineTest(Case):
             self.assertEqual(process.wait(30), 0)
             self.assertNotIn("WARNING", process.stderr.read())
 
+    def test_a_restart_needs_no_schema(self) -> None:
+        env = {"GSETTINGS_SCHEMA_DIR": self.folder, "XDG_DATA_DIRS": self.folder}
+        for _ in range(2):
+            daemon = self.run_daemon(env=env)
+            daemon.stop()
+            self.assertNotIn("CRITICAL", daemon.errors())
+
     def test_http_socket(self) -> None:
         path = f"{self.folder}/else.sock"
         daemon = self.run_daemon(f"--http-socket={path}")
