@@ -11,6 +11,7 @@ const NDJSON = { 'Content-Type': 'application/x-ndjson' };
 const stored = async (bus) => (await client.history(bus)).map(({ data }) => data);
 const routesOf = ({ requests }) => requests.splice(0).map(({ path }) => path.split('/')[1]);
 const parseLines = (body) => body.trimEnd().split('\n').map(JSON.parse);
+const forbid = (line) => `{"error":"no","code":"not_authorized","status":403,"line":${line}}\n`;
 
 /** Returns a function that sends an event with each of `count` publishers at the same moment. */
 function createCrowd(sender, bus, count) {
@@ -24,6 +25,7 @@ export async function aRefusedRouteIsAvoidedForFiveMinutes(bus) {
   const refusals = [
     ...[301, 401, 403, 404, 405, 413, 501].map((status) => answer(status)),
     answer(404, '{"error":"no such route","code":"not_found"}'),
+    answer(200, [1, 2].map(forbid).join(''), NDJSON),
     answer(200, '<html>', { 'Content-Type': 'text/html' }),
   ];
   for (const refusal of refusals) {
@@ -55,6 +57,44 @@ export async function aProxyThatRefusesAllRoutesIsNotRemembered(bus) {
     await Promise.all(pipes.map((pipe) => assert.rejects(pipe, { status: 404, inDoubt: false })));
     assert.deepEqual(routesOf(proxy), ['batches', 'bus', 'bus']);
   }
+}
+
+export async function aTemporaryRefusalByHeadwaydFailsNothingAndIsNotRemembered(bus) {
+  const proxy = await startProxy({ retryMs: 0 });
+  proxy.faults.push(answer(503, '{"error":"unread","code":"busy"}'));
+  const sendAll = createCrowd(proxy.client, bus, 2);
+  for (const round of range(2)) await sendAll(round);
+  assert.deepEqual(routesOf(proxy), ['batches', 'bus', 'bus', 'batches']);
+  assert.deepEqual(await stored(bus), [0, 0, 1, 1]);
+}
+
+export async function aRouteThatFailsInDoubtIsRememberedUnlessAllRoutesFail(bus) {
+  for (const [faults, last] of [
+    [[answer(503)], ['bus', 'bus']],
+    [[answer(504, '{"message":"timed out","code":"gateway"}')], ['bus', 'bus']],
+    [[(response) => response.destroy()], ['bus', 'bus']],
+    [Array(3).fill(answer(503)), ['batches']],
+  ]) {
+    const proxy = await startProxy({ retryMs: 0 });
+    proxy.faults.push(...faults);
+    const pipeAll = () => range(2).map(() => proxy.client.publisher(bus).pipe('t', [1]));
+    await Promise.all(pipeAll().map((pipe) => assert.rejects(pipe, { inDoubt: true })));
+    await Promise.allSettled(pipeAll());
+    await Promise.all(pipeAll());
+    assert.deepEqual(routesOf(proxy), ['batches', 'bus', 'bus', ...last]);
+  }
+}
+
+export async function theRouteOfItsBusDecidesAboutAForbiddenBatch(bus) {
+  const proxy = await startProxy();
+  proxy.faults.push(
+    answer(200, `{"count":1,"line":1}\n${forbid(2)}`, NDJSON),
+    answer(403, '{"error":"final","code":"not_authorized"}'),
+  );
+  const sendAll = createCrowd(proxy.client, bus, 2);
+  await assert.rejects(sendAll(1), { message: /final/, status: 403, inDoubt: false });
+  await createCrowd(proxy.client, bus, 2)(2);
+  assert.deepEqual(routesOf(proxy), ['batches', 'bus', 'batches']);
 }
 
 export async function aBatchWithoutAResultIsInDoubt(bus) {
@@ -194,8 +234,7 @@ export async function aLostAnswerToASharedRequestRepeatsNoEvent(bus) {
   );
   const sendAll = createCrowd(proxy.client, bus, 3);
   for (const round of range(2)) await sendAll(round);
-  const routes = routesOf(proxy);
-  assert.deepEqual([routes[0], routes.at(-1)], ['batches', 'batches']);
+  assert.equal(routesOf(proxy)[0], 'batches');
   assert.deepEqual(await stored(bus), [0, 0, 0, 1, 1, 1]);
 }
 

@@ -8,7 +8,7 @@ import python_flavors as flavors
 import rig
 from rig import PATIENCE, wait_for
 
-from headway import _courier, _pipes
+from headway import _courier, _pipes, _pool
 
 
 class Sharing(flavors.Asyncio):
@@ -67,6 +67,51 @@ class Sharing(flavors.Asyncio):
         keys = {request.headers["idempotency-key"] for request in self.lone()}
         self.assertLess({line["key"] for request in self.shared() for line in request.body}, keys)
 
+    def test_a_proxy_that_refuses_all_routes_is_not_remembered(self):
+        for count, (status, n_rounds) in enumerate([(404, 1), (503, 2)], 1):
+            self.client = self.connect(retry_for=0)
+            self.proxy.spoil("POST", (status, {}, ""), 3)
+            for _ in range(n_rounds):
+                self.assertEqual([error.status for error in self.pipe_all(1, 2)], [status] * 2)
+            self.assertEqual(self.pipe_all(1, 2), [None] * 2)
+            self.assertEqual(len(self.shared()), 2 * count)
+
+    def test_a_temporary_refusal_by_headwayd_fails_nothing_and_is_not_remembered(self):
+        self.client = self.connect(retry_for=0)
+        self.proxy.spoil("/batches", (503, {}, json.dumps({"error": "unread", "code": "busy"})))
+        self.assertEqual(self.pipe_all(1, 2) + self.pipe_all(3, 4), [None] * 4)
+        self.assertEqual((len(self.shared()), self.stored()), (2, [[1, 3], [2, 4], []]))
+
+    def test_a_route_that_fails_in_doubt_is_remembered(self):
+        foreign = json.dumps({"message": "timed out", "code": "gateway"})
+        for count, fault in enumerate([(503, {}, ""), (504, {}, foreign), "request"], 1):
+            self.client = self.connect(retry_for=0)
+            self.proxy.spoil("/batches", fault)
+            self.assertEqual([error.in_doubt for error in self.pipe_all(1, 2)], [True] * 2)
+            self.assertEqual(self.pipe_all(1, 2) + self.pipe_all(1, 2), [None] * 4)
+            self.assertEqual(len(self.shared()), count)
+
+    def test_a_forbidden_batch_is_tried_on_the_route_of_its_bus(self):
+        self.proxy.spoil("/batches", "silence")
+        slow, forbidden = self.begin_pipes(1, 2)
+        self.answer_in_part({"error": "no", "code": "not_authorized", "status": 403, "line": 2})
+        self.assertEqual(self.outcomes([forbidden]) + self.pipe_all(3, 4), [None] * 3)
+        self.assertEqual((len(self.shared()), self.stored()), (1, [[3], [2, 4], []]))
+        self.proxy.cut()
+        self.outcomes([slow])
+
+    def test_lone_batches_hold_up_no_call_and_no_other_publisher(self):
+        self.enterContext(unittest.mock.patch.object(_pool, "POOL_MAX", 1))
+        self.client = self.connect()
+        self.proxy.spoil("POST .*/events", "silence")
+        [slow] = self.begin_pipes(1)
+        wait_for(self.lone, "the request")
+        self.call(self.client.publish, self.buses[1], "t", 2)
+        self.call(self.client.publisher(self.buses[2]).pipe, "t", [3])
+        self.assertEqual((slow.done(), self.stored()), (False, [[], [2], [3]]))
+        self.proxy.cut()
+        self.assertEqual(self.outcomes([slow]), [None])
+
     def test_a_refusal_is_forgotten(self):
         self.enterContext(unittest.mock.patch.object(_courier, "REFUSAL_SECONDS", 0))
         self.proxy.spoil("/batches", (403, {}, ""), 2)
@@ -76,10 +121,10 @@ class Sharing(flavors.Asyncio):
     def test_a_missing_result_holds_up_no_other_publisher(self):
         self.proxy.spoil("/batches", "silence")
         slow, good, refused = self.begin_pipes(1, 2, 3)
-        refusal = {"error": "no", "code": "not_authorized", "index": 0}
-        self.answer_in_part({"lastId": 1, "line": 2}, {**refusal, "status": 403, "line": 3})
+        refusal = {"error": "no", "code": "invalid_topic", "index": 0}
+        self.answer_in_part({"lastId": 1, "line": 2}, {**refusal, "status": 400, "line": 3})
         nothing, error = self.outcomes([good, refused])
-        self.assertEqual((nothing, error.status, error.in_doubt), (None, 403, False))
+        self.assertEqual((nothing, error.status, error.in_doubt), (None, 400, False))
         self.assertEqual(error.details, refusal)
         self.call(self.client.publisher(self.bus).pipe, "t", [4])
         self.assertFalse(slow.done())
@@ -126,12 +171,15 @@ class Sharing(flavors.Asyncio):
         nothing, invalid, denied = self.pipe_all(1, json.loads("[" * 300 + "]" * 300), 3)
         self.assertEqual((nothing, invalid.status, denied.code), (None, 400, "not_authorized"))
         self.assertEqual((invalid.in_doubt, denied.in_doubt), (False, False))
-        self.assertEqual((self.stored(), self.lone()), ([[1], [], []], []))
+        self.assertEqual((self.stored(), len(self.lone())), ([[1], [], []], 1))
         [request] = self.shared()
+        self.assertEqual(self.lone()[0].headers["idempotency-key"], request.body[2]["key"])
         self.assertEqual(len({line["key"] for line in request.body}), 3)
         self.assertEqual(request.headers["prefer"], "chained-keys")
+        self.assertEqual((self.pipe_all(4, 5), len(self.shared())), ([None] * 2, 2))
 
-    def test_a_lost_answer_or_an_outage_repeats_no_event_and_ends_no_sharing(self):
+    def test_a_lost_answer_or_an_outage_repeats_no_event(self):
+        self.enterContext(unittest.mock.patch.object(_courier, "REFUSAL_SECONDS", 0))
         for bus in self.buses:
             self.direct.create_bus(bus, storage="durable")
         for number, fault in enumerate(["answer", "request", (503, {}, ""), None]):

@@ -97,7 +97,7 @@ function retryAfterMs({ headers }) {
  * different statuses, so a subscription reconnects after any of these errors.
  * @type {WeakSet<HeadwayError>}
  */
-const proxyFailures = new WeakSet();
+export const proxyFailures = new WeakSet();
 
 /** Interprets the refusals from one address, which may be that of a proxy. */
 export class Endpoint {
