@@ -156,6 +156,9 @@ fill_memory (HwMove *self)
 
   for (GList *at = self->tail.head; at != NULL; at = at->next)
     g_ptr_array_add (events, at->data);
+  /* The old limits of the ring may be lower. */
+  log->options.ring_size = self->options.ring_size;
+  log->options.ring_max_bytes = self->options.ring_max_bytes;
   hw_log_fill (log, events);
   while (self->tail.length > log->ring.length)
     shorten_tail (self);

@@ -333,6 +333,21 @@ class MovingTest(ClusterCase):
         self.assertEqual((a.replay(), a.call("GET")["epoch"], a.values()), (list(range(1, last + 1)), epoch, {"track": (2, "Blue")}))
         self.assertEqual(a.post({**KEYED, "key": "b"})["lastId"], foreign)
 
+    def test_a_crash_after_a_move_out_loses_no_event_that_came_from_the_database(self) -> None:
+        a = self.machine("a")
+        a.call("PUT", "", {"storage": "cluster", "ringSize": 1}, 201)
+        # The store stages a small row, and defers the head of a larger one.
+        for count, size in (3, 10), (6, 1000):
+            a.call("PATCH", "", {"storage": "cluster"})
+            a.post(*[{"data": "x" * size}] * 3)
+            a.stop()
+            a.start()
+            a.wait_for_state("ok")
+            a.call("PATCH", "", {"storage": "durable"})
+            a.daemon.close()
+            a.start()
+            self.assertEqual(a.replay(), list(range(1, count + 1)))
+
     def test_a_bus_in_memory_moves_back_and_forth(self) -> None:
         a = self.machine("a")
         a.call("PUT", "", {}, 201)

@@ -506,6 +506,22 @@ class ChangeTest(StorageCase):
             self.assertEqual((self.call("GET")["epoch"], self.replay(), self.values()), (epoch, list(range(1, 101)), {"track": 1}))
             self.assertEqual(self.post({**value("track", 1), "key": "k"})["duplicates"], 1)
 
+    def test_a_crash_after_a_move_of_one_row_to_the_disk_loses_nothing(self) -> None:
+        self.begin()
+        self.post({}, {}, {})
+        self.call("PATCH", "", {"storage": "durable"})
+        self.restart(is_crash=True)
+        self.assertEqual(self.replay(), [1, 2, 3])
+
+    def test_a_move_into_memory_fills_the_ring_to_its_new_limits(self) -> None:
+        self.begin()
+        for option, old, new in ("ringSize", 2, 100), ("ringMaxBytes", MIB, 4 * MIB):
+            with self.subTest(option):
+                self.call("PUT", "", {"storage": "durable", option: old}, 201, bus=option)
+                self.post(*[{"data": "x" * 50_000}] * 30, bus=option)
+                self.call("PATCH", "", {"storage": "memory", option: new}, bus=option)
+                self.assertEqual(self.replay(bus=option), list(range(1, 31)))
+
     def test_a_bus_reports_its_stored_events_as_soon_as_it_is_durable(self) -> None:
         self.begin()
         self.post({"data": "x" * 1000}, {})
