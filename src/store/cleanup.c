@@ -94,7 +94,7 @@ hw_cleanup_back_up (HwStore *store, int fd, HwStoreDone done, gpointer user_data
 /* --- Passes ---------------------------------------------------------------------------------- */
 
 static void
-note_failure (HwStateStore *store, const GError *error)
+note_failure (HwStateStore *store, const GError *error, gint64 retry_us)
 {
   HwCleanup *self = &store->cleanup;
 
@@ -102,8 +102,7 @@ note_failure (HwStateStore *store, const GError *error)
     g_warning ("cannot erase deleted events from %s, will try again: %s", store->folder->path,
                error->message);
   self->has_warned = self->is_due = TRUE;
-  self->next_us =
-    g_get_monotonic_time () + (self->result.is_converted ? PASS_INTERVAL_US : CONVERSION_RETRY_US);
+  self->next_us = g_get_monotonic_time () + retry_us;
 }
 
 static void
@@ -119,7 +118,7 @@ on_compacted (const GError *error, gpointer data)
     }
   self->is_running = FALSE;
   if (error != NULL)
-    note_failure (store, error);
+    note_failure (store, error, self->result.is_converted ? PASS_INTERVAL_US : CONVERSION_RETRY_US);
   else
     self->has_warned = FALSE;
   if (error == NULL && store->engine != NULL)
@@ -135,21 +134,29 @@ on_compacted (const GError *error, gpointer data)
     end_backup (self, error->message);
 }
 
-/* Goes on with the pass if the tails and arrivals from before it are gone, or a transaction has
- * failed with
- * @error, (nullable). */
+/* Goes on with the pass if the tails and arrivals from before it are gone. */
 static void
-compact_if_filed (HwStateStore *store, const GError *error)
+compact_if_filed (HwStateStore *store)
 {
   HwCleanup *self = &store->cleanup;
 
-  if (error == NULL && store->unfiled.start < self->file_before)
+  if (store->unfiled.start < self->file_before)
     return;
   self->file_before = 0;
-  if (error != NULL)
-    on_compacted (error, store);
-  else
-    hw_disk_compact (store->disk, &self->result, on_compacted, store);
+  hw_disk_compact (store->disk, &self->result, on_compacted, store);
+}
+
+/* A backup fails with the pass, because the remaining arrivals may hold deleted events. */
+static void
+fail_filing (HwStateStore *store, const GError *error)
+{
+  HwCleanup *self = &store->cleanup;
+
+  self->file_before = 0;
+  self->is_running = FALSE;
+  note_failure (store, error, PASS_INTERVAL_US);
+  if (self->backup_step == HW_BACKUP_COMPACTING)
+    end_backup (self, store->trouble->message);
 }
 
 /* A backup needs the filing too, so that its table `commits` has all earlier events. */
@@ -165,7 +172,7 @@ begin_pass (HwStateStore *store)
   if (self->is_due || self->backup_step == HW_BACKUP_COMPACTING)
     self->file_before = store->unfiled.end;
   self->is_due = FALSE;
-  compact_if_filed (store, NULL);
+  compact_if_filed (store);
   if (self->file_before > 0)
     hw_commits_begin (store);
 }
@@ -217,8 +224,10 @@ hw_cleanup_note_commit (HwStateStore *store, const GError *error)
     if (((const HwPart *) g_ptr_array_index (transaction->parts, i))->is_deleted &&
         !self->has_warned)
       self->next_us = 0;
-  if (self->file_before > 0)
-    compact_if_filed (store, error);
+  if (self->file_before > 0 && error != NULL)
+    fail_filing (store, error);
+  else if (self->file_before > 0)
+    compact_if_filed (store);
   /* Only a backup and the first pass proceed right after a commit. All other passes begin on the
    * periodic tick, so that several deletions share one pass. */
   if (self->backup_step != HW_BACKUP_NONE || !self->has_started)

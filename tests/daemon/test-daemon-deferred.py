@@ -586,6 +586,14 @@ class Failures(FailingDiskCase):
         self.assert_events(self.buses)
         self.assert_whole(["b1", "b2"])
 
+    def test_a_backup_reports_the_reason_of_a_failed_filing(self):
+        self.begin(3)
+        self.publish(self.buses, 2)
+        self.set_disk("full")
+        address = f"--bus-address={self.message_bus.address}"
+        command = os.environ["HEADWAY"], address, "backup", f"{self.folder}/backup.db"
+        self.assertIn("disk_full", subprocess.run(command, capture_output=True, text=True).stderr)
+
     def test_staged_events_are_served_after_a_start_on_a_full_disk(self):
         self.begin(3)
         self.publish(self.buses, 3)
