@@ -68,20 +68,27 @@ export async function aTemporaryRefusalByHeadwaydFailsNothingAndIsNotRemembered(
   assert.deepEqual(await stored(bus), [0, 0, 1, 1]);
 }
 
-export async function aRouteThatFailsInDoubtIsRememberedUnlessAllRoutesFail(bus) {
-  for (const [faults, last] of [
-    [[answer(503)], ['bus', 'bus']],
-    [[answer(504, '{"message":"timed out","code":"gateway"}')], ['bus', 'bus']],
-    [[(response) => response.destroy()], ['bus', 'bus']],
-    [Array(3).fill(answer(503)), ['batches']],
+export async function aRouteThatFailsInDoubtIsRememberedAtTheSecondTime(bus) {
+  for (const fault of [
+    answer(503),
+    answer(504, '{"message":"timed out","code":"gateway"}'),
+    (response) => response.destroy(),
   ]) {
     const proxy = await startProxy({ retryMs: 0 });
-    proxy.faults.push(...faults);
     const pipeAll = () => range(2).map(() => proxy.client.publisher(bus).pipe('t', [1]));
-    await Promise.all(pipeAll().map((pipe) => assert.rejects(pipe, { inDoubt: true })));
-    await Promise.allSettled(pipeAll());
+    const loseOneRound = async () => {
+      proxy.faults.push(fault);
+      await Promise.all(pipeAll().map((pipe) => assert.rejects(pipe, { inDoubt: true })));
+      await Promise.all(pipeAll());
+      assert.deepEqual(routesOf(proxy), ['batches', 'bus', 'bus']);
+    };
+    await loseOneRound();
     await Promise.all(pipeAll());
-    assert.deepEqual(routesOf(proxy), ['batches', 'bus', 'bus', ...last]);
+    assert.deepEqual(routesOf(proxy), ['batches']);
+    await loseOneRound();
+    await loseOneRound();
+    await Promise.all(pipeAll());
+    assert.deepEqual(routesOf(proxy), ['bus', 'bus']);
   }
 }
 
@@ -234,7 +241,8 @@ export async function aLostAnswerToASharedRequestRepeatsNoEvent(bus) {
   );
   const sendAll = createCrowd(proxy.client, bus, 3);
   for (const round of range(2)) await sendAll(round);
-  assert.equal(routesOf(proxy)[0], 'batches');
+  const routes = routesOf(proxy);
+  assert.deepEqual([routes[0], routes.at(-1)], ['batches', 'batches']);
   assert.deepEqual(await stored(bus), [0, 0, 0, 1, 1, 1]);
 }
 

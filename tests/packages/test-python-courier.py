@@ -68,13 +68,13 @@ class Sharing(flavors.Asyncio):
         self.assertLess({line["key"] for request in self.shared() for line in request.body}, keys)
 
     def test_a_proxy_that_refuses_all_routes_is_not_remembered(self):
-        for count, (status, n_rounds) in enumerate([(404, 1), (503, 2)], 1):
+        for status, n_rounds, n_shared in (404, 1, 3), (503, 2, 5):
             self.client = self.connect(retry_for=0)
             self.proxy.spoil("POST", (status, {}, ""), 3)
             for _ in range(n_rounds):
                 self.assertEqual([error.status for error in self.pipe_all(1, 2)], [status] * 2)
-            self.assertEqual(self.pipe_all(1, 2), [None] * 2)
-            self.assertEqual(len(self.shared()), 2 * count)
+            self.assertEqual(self.pipe_all(1, 2) + self.pipe_all(1, 2), [None] * 4)
+            self.assertEqual(len(self.shared()), n_shared)
 
     def test_a_temporary_refusal_by_headwayd_fails_nothing_and_is_not_remembered(self):
         self.client = self.connect(retry_for=0)
@@ -82,14 +82,17 @@ class Sharing(flavors.Asyncio):
         self.assertEqual(self.pipe_all(1, 2) + self.pipe_all(3, 4), [None] * 4)
         self.assertEqual((len(self.shared()), self.stored()), (2, [[1, 3], [2, 4], []]))
 
-    def test_a_route_that_fails_in_doubt_is_remembered(self):
+    def test_a_route_that_fails_in_doubt_is_remembered_at_the_second_time(self):
         foreign = json.dumps({"message": "timed out", "code": "gateway"})
         for count, fault in enumerate([(503, {}, ""), (504, {}, foreign), "request"], 1):
             self.client = self.connect(retry_for=0)
-            self.proxy.spoil("/batches", fault)
-            self.assertEqual([error.in_doubt for error in self.pipe_all(1, 2)], [True] * 2)
-            self.assertEqual(self.pipe_all(1, 2) + self.pipe_all(1, 2), [None] * 4)
-            self.assertEqual(len(self.shared()), count)
+            # The round after the first loss shares its request again, and ends the suspicion.
+            for n_good_rounds in 2, 1, 2:
+                self.proxy.spoil("/batches", fault)
+                self.assertEqual([error.in_doubt for error in self.pipe_all(1, 2)], [True] * 2)
+                for _ in range(n_good_rounds):
+                    self.assertEqual(self.pipe_all(1, 2), [None] * 2)
+            self.assertEqual(len(self.shared()), 4 * count)
 
     def test_a_forbidden_batch_is_tried_on_the_route_of_its_bus(self):
         self.proxy.spoil("/batches", "silence")
@@ -178,15 +181,14 @@ class Sharing(flavors.Asyncio):
         self.assertEqual(request.headers["prefer"], "chained-keys")
         self.assertEqual((self.pipe_all(4, 5), len(self.shared())), ([None] * 2, 2))
 
-    def test_a_lost_answer_or_an_outage_repeats_no_event(self):
-        self.enterContext(unittest.mock.patch.object(_courier, "REFUSAL_SECONDS", 0))
+    def test_a_lost_answer_or_an_outage_repeats_no_event_and_ends_no_sharing(self):
         for bus in self.buses:
             self.direct.create_bus(bus, storage="durable")
-        for number, fault in enumerate(["answer", "request", (503, {}, ""), None]):
+        for number, fault in enumerate(["answer", None, "request", None, (503, {}, ""), None]):
             self.proxy.spoil("/batches", fault)
             self.assertEqual(self.pipe_all(*[number] * 3), [None] * 3)
             self.assertGreater(len(self.shared()), number)
-        self.assertEqual(self.stored(), [[0, 1, 2, 3]] * 3)
+        self.assertEqual(self.stored(), [[*range(6)]] * 3)
 
     def test_a_rate_limit_is_waited_out(self):
         self.use_own_daemon("principal-events-per-second=100")
