@@ -75,8 +75,10 @@ class SpaceCase(Case):
         self.assertEqual(self.describe(bus)["firstEventId"], 1, bus)
 
     def close(self, bus: str) -> None:
-        self.call("DELETE", f"/bus/{bus}")
-        wait_until(lambda: bus not in [each["name"] for each in self.call("GET", "/bus")], "close")
+        """A bus keeps its reservation until its last event is stored, which ends its streams."""
+        with contextlib.closing(self.stream(self.daemon, bus, root="bus")) as stream:
+            self.call("DELETE", f"/bus/{bus}")
+            self.assertIn("session_closed", [frame["type"] for frame in stream.follow()])
 
     def headway(self, *words: str) -> str:
         return subprocess.check_output(
@@ -253,6 +255,31 @@ class FullStore(SpaceCase):
         self.assertRegex(
             self.daemon.errors(), '"b" has dropped .*raise the setting store-max-bytes'
         )
+
+    def test_a_lifted_bus_takes_no_small_events_from_a_full_reservation(self) -> None:
+        batch = (json.dumps({"topic": "t", "data": "x" * 30}) + "\n").encode() * 2000
+        self.begin("store-max-bytes=64M")
+        self.create("reserved", {**DURABLE, "keepBytes": 2 * MIB})
+        while self.describe("reserved")["firstEventId"] <= 1:
+            self.call("POST", "/bus/reserved/events", batch, Content_Type="application/x-ndjson")
+        first_id = self.describe("reserved")["firstEventId"]
+        self.create("b", LIFTED, 56)
+        self.assertGreater(self.describe("b")["firstEventId"], 1)
+        self.assertEqual(self.describe("reserved")["firstEventId"], first_id)
+
+    def test_small_buses_keep_some_history_while_the_large_ones_are_held(self) -> None:
+        self.begin("store-max-bytes=32M")
+        self.create("reserved", {**DURABLE, "keepBytes": 4 * MIB}, 3)
+        self.create("small", DURABLE, 1)
+        self.create("tiny", DURABLE)
+        self.publish("tiny")
+        self.create("orders", DURABLE)
+        self.add_group("orders")
+        with self.assertRaisesRegex(AssertionError, "disk_full"):
+            self.fill("orders", 30)
+        self.assertIn(self.describe("small")["storeBytes"], range(64 << 10, 256 << 10))
+        self.assert_whole("tiny")
+        self.assert_whole("reserved")
 
     def test_a_backlog_on_a_lifted_bus_pushes_no_other_bus_out(self) -> None:
         self.begin("store-max-bytes=64M")
