@@ -63,6 +63,7 @@ class Page:
             return self.run(f"{element}.contains(document.elementFromPoint({x}, {y}))") and (x, y)
 
         element = f"document.querySelector({selector!r})"
+        harness.wait_for(lambda: self.run(f"{element} !== null"), selector)
         self.wait_text(selector, "" if self.run(f"{element} instanceof HTMLInputElement") else ".")
         self.run(f"{element}.{self.SCROLL}")
         return harness.wait_for(point, f"pointing at {selector}")
