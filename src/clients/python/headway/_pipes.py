@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from ._outbox import Entry
 
 JOIN_BYTES = 64 << 10  # the most text that a pipe joins into one event
-PHASES = 4  # of a window, at most
+PHASES = 3  # of a window, at most
 PHASE_MIN = 0.01  # seconds
 PHASE_PIPES = 16  # that stay in one phase if they start together
 
