@@ -104,6 +104,14 @@ export async function theRouteOfItsBusDecidesAboutAForbiddenBatch(bus) {
   assert.deepEqual(routesOf(proxy), ['batches', 'bus', 'batches']);
 }
 
+export async function aDeniedBatchIsNotSentAgain(bus) {
+  const proxy = await startProxy();
+  const denial = '{"error":"guarded","code":"denied","status":403,"line":2}\n';
+  proxy.faults.push(answer(200, `{"count":1,"line":1}\n${denial}`, NDJSON));
+  await assert.rejects(createCrowd(proxy.client, bus, 2)(1), { code: 'denied' });
+  assert.deepEqual(routesOf(proxy), ['batches']);
+}
+
 export async function aBatchWithoutAResultIsInDoubt(bus) {
   const first = '{"firstId":1,"lastId":1,"count":1,"line":1}\n';
   for (const [fault, failures] of [

@@ -103,6 +103,15 @@ class Sharing(flavors.Asyncio):
         self.proxy.cut()
         self.outcomes([slow])
 
+    def test_a_denied_batch_is_not_sent_again(self):
+        self.proxy.spoil("/batches", "silence")
+        slow, denied = self.begin_pipes(1, 2)
+        self.answer_in_part({"error": "guarded", "code": "denied", "status": 403, "line": 2})
+        [error] = self.outcomes([denied])
+        self.assertEqual((error.code, self.lone()), ("denied", []))
+        self.proxy.cut()
+        self.outcomes([slow])
+
     def test_lone_batches_hold_up_no_call_and_no_other_publisher(self):
         self.enterContext(unittest.mock.patch.object(_pool, "POOL_MAX", 1))
         self.client = self.connect()
