@@ -95,7 +95,7 @@
       <range min="0" max="4294967295"/>
       <default>0</default>
       <summary>Retention by age</summary>
-      <description>Events older than this are no longer delivered. Retained values are not affected. 0 means no limit. Unless keep-bytes is set too, a durable bus can then grow until the store is full, if its creator may manage all buses. Applies to new buses.</description>
+      <description>Events older than this are no longer delivered. Retained values are not affected. 0 means no limit. Unless keep-bytes is set too, a durable bus can then grow until the store is full. Applies to new buses.</description>
     </key>
 
     <key name="store-max-bytes" type="t">

@@ -191,6 +191,7 @@ class WhoLifts(SpaceCase):
         self.create("created", DURABLE)
         self.publish("moved")
         self.add_group("moved")
+        self.call("PATCH", "/bus/moved", {"keepSeconds": DAY})
         self.crash()
         self.assertEqual(self.describe("moved")["storage"], "durable")
         self.assertEqual([*map(self.is_lifted, ["created", "moved"])], [False, False])
@@ -280,6 +281,17 @@ class FullStore(SpaceCase):
         self.assertIn(self.describe("small")["storeBytes"], range(64 << 10, 256 << 10))
         self.assert_whole("tiny")
         self.assert_whole("reserved")
+
+    def test_small_buses_that_fill_the_store_are_trimmed_beside_a_held_one(self) -> None:
+        event = {"topic": "t", "data": "x" * 10000}
+        self.begin("store-max-bytes=32M")
+        self.create("orders", DURABLE)
+        self.add_group("orders")
+        self.fill("orders", 1)
+        for number in range(300):
+            self.create(f"user{number}", DURABLE)
+            self.call("POST", f"/bus/user{number}/events", [event] * 12)
+        self.assertGreater(self.describe("user0")["firstEventId"], 1)
 
     def test_a_backlog_on_a_lifted_bus_pushes_no_other_bus_out(self) -> None:
         self.begin("store-max-bytes=64M")
