@@ -157,9 +157,7 @@ fill_memory (HwMove *self)
   for (GList *at = self->tail.head; at != NULL; at = at->next)
     g_ptr_array_add (events, at->data);
   /* The old limits of the ring may be lower. */
-  log->options.ring_size = self->options.ring_size;
-  log->options.ring_max_bytes = self->options.ring_max_bytes;
-  hw_log_fill (log, events);
+  hw_log_fill (log, events, &self->options);
   while (self->tail.length > log->ring.length)
     shorten_tail (self);
   hw_log_hold_all (log, g_steal_pointer (&self->held), self->held_bytes);

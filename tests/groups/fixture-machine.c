@@ -414,7 +414,7 @@ start (TestMachine *self)
           hw_log_hold (disk->log, events->pdata[0]);
           g_ptr_array_remove_index (events, 0);
         }
-      hw_log_fill (disk->log, events);
+      hw_log_fill (disk->log, events, &disk->log->options);
     }
   for (guint i = 0; i < 2; i++)
     g_tree_foreach (disk->records[i], load_record, self->bus);

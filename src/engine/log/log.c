@@ -678,7 +678,7 @@ hw_log_seed (HwLog *self, HwEvent *event)
 }
 
 void
-hw_log_fill (HwLog *self, GPtrArray *events)
+hw_log_fill (HwLog *self, GPtrArray *events, const HwBusOptions *options)
 {
   void (*dropping) (HwBus * bus, HwEvent * event) = self->jobs.dropping;
   guint first = events->len;
@@ -687,6 +687,8 @@ hw_log_fill (HwLog *self, GPtrArray *events)
   while (first > 0 && ((HwEvent *) g_ptr_array_index (events, first - 1))->id == id--)
     first--;
   clear_events (self);
+  self->options.ring_size = options->ring_size;
+  self->options.ring_max_bytes = options->ring_max_bytes;
   self->jobs.dropping = NULL;
   for (guint i = first; i < events->len; i++)
     ring_append (self, g_ptr_array_index (events, i));
