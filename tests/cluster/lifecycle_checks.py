@@ -6,7 +6,6 @@ A check waits for the state that it expects, and raises AssertionError if that s
 
 from __future__ import annotations
 
-import collections
 import math
 import pathlib
 import re
@@ -14,7 +13,7 @@ import time
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
-from lifecycle_clients import EXPIRE_SECONDS, Bus, Client, Delivery, Kind
+from lifecycle_clients import EXPIRE_SECONDS, Bus, Client, Kind
 from lifecycle_machines import Row
 from support.headwayd import PATIENCE
 
@@ -158,24 +157,26 @@ class Checker:
         )
 
     def ids_and_events_match_one_to_one(self) -> None:
-        deliveries = [each for subscriber in self.bus.subscribers for each in subscriber.events]
-        closes = {row.last for row in self.rows("closed")}
-
-        def is_close_after_failed_join(event: Delivery) -> bool:
-            # A known limit: a machine whose disk has not saved a join keeps the last id of that bus.
-            # It counts the events of the bus on top of that id when it reports the close.
-            return (
-                event.data is None and event.id not in closes and event.machine.has_had_disk_fault
-            )
-
-        events = {
-            (each.id, each.data) for each in deliveries if not is_close_after_failed_join(each)
-        }
-        events |= {(each.id, each.data) for each in self.bus.publishes if each.id is not None}
-        per_id = collections.Counter(id for id, _ in events)
-        per_data = collections.Counter(data for _, data in events if data is not None)
-        clashes = [(id, data) for id, data in events if per_id[id] > 1 or per_data[data] > 1]
+        clashes = self.bus.find_clashes()
         assert not clashes, f"{self.bus.name}: these ids and events are not unique: {clashes}"
+
+    def closes_have_the_ids_that_the_database_has_given_them(self) -> None:
+        """This finds an invented id even if no other event has got it yet."""
+        rows = self.rows()
+
+        def is_invented(id: int) -> bool:
+            # The database deletes the rows of older buses, so an id outside of all rows may be right.
+            if any(row.last == id for row in rows if row.state == "closed"):
+                return False
+            return id > rows[-1].start or any(row.start < id <= row.last for row in rows)
+
+        invented = {
+            (subscriber.name, event.id)
+            for subscriber in self.bus.subscribers
+            for event in subscriber.events
+            if event.data is None and is_invented(event.id)
+        }
+        assert not invented, f"{self.bus.name}: no bus has ended at these ids: {invented}, {rows}"
 
     def an_expired_bus_returns_with_its_options(self) -> None:
         (row,) = self.rows("open")
@@ -228,6 +229,7 @@ CHECKS: list[tuple[Callable[[Checker], None], Kind]] = [
     (Checker.subscribers_have_each_event_or_a_gap, CLUSTER_ONLY),
     (Checker.histories_have_each_event_of_the_present_bus, CLUSTER_ONLY),
     (Checker.ids_and_events_match_one_to_one, CLUSTER_ONLY),
+    (Checker.closes_have_the_ids_that_the_database_has_given_them, CLUSTER_ONLY),
     (Checker.machines_agree_with_the_database, CLUSTER_ONLY),
     (Checker.a_closed_bus_goes_away_everywhere, Kind.ANY),
 ]

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import collections
 import contextlib
 import dataclasses
 import enum
@@ -56,13 +57,20 @@ class Bus:
     def path(self) -> str:
         return f"/bus/{self.name}"
 
+    def find_clashes(self) -> list[Delivery]:
+        """The events that share their id with another event, or that have had two ids."""
+        events = {event for subscriber in self.subscribers for event in subscriber.events}
+        events |= {Delivery(each.id, each.data) for each in self.publishes if each.id is not None}
+        per_id = collections.Counter(id for id, _ in events)
+        per_data = collections.Counter(data for _, data in events if data is not None)
+        return [event for event in events if per_id[event.id] > 1 or per_data[event.data] > 1]
+
 
 class Delivery(NamedTuple):
     """An event that a subscriber has got."""
 
     id: int
     data: int | None  # None for the event that closes a bus
-    machine: FaultyMachine
 
 
 class Subscriber:
@@ -91,14 +99,14 @@ class Subscriber:
             self.socket.settimeout(None)
             self.history.note(self.name, "connects to", machine.name, "after", self.position)
             with connection.getresponse() as stream:
-                self.read(machine, stream)
+                self.read(stream)
 
     def disconnect(self) -> None:
         if self.socket is not None:
             with contextlib.suppress(OSError):
                 self.socket.shutdown(socket.SHUT_RDWR)
 
-    def read(self, machine: FaultyMachine, stream: Iterable[bytes]) -> None:
+    def read(self, stream: Iterable[bytes]) -> None:
         next_id = None
         for position, frame in parse_frames(stream):
             self.history.note(self.name, "gets", position, frame.get("type"), frame.get("data"))
@@ -107,13 +115,13 @@ class Subscriber:
             elif "id" in frame:
                 assert next_id in (None, frame["id"]), f"{self.name} gets {frame}, not {next_id}"
                 next_id = frame["id"] + 1
-            self.remember(machine, position, frame)
+            self.remember(position, frame)
 
-    def remember(self, machine: FaultyMachine, position: str | None, frame: dict[str, Any]) -> None:
+    def remember(self, position: str | None, frame: dict[str, Any]) -> None:
         kind, data = frame.get("type"), frame.get("data")
         is_truncated = kind in ("position", "replay_complete") and data.get("truncated")
         if "id" in frame:
-            self.events.append(Delivery(frame["id"], data if kind == "message" else None, machine))
+            self.events.append(Delivery(frame["id"], data if kind == "message" else None))
         elif kind == "gap" and "lastId" in data:
             self.gaps.append(range(data["firstId"], data["lastId"] + 1))
         elif kind == "gap" or (is_truncated and not self.events):

@@ -90,7 +90,6 @@ class FaultyMachine(Machine):
         self.process_lock = threading.Lock()
         self.disk = pathlib.Path(case.folder, f"{name}-disk")
         self.disk.mkdir()
-        self.has_had_disk_fault = False
         # With the last two variables, the use of freed memory is likely to crash.
         wrapper = ["env", f"LD_PRELOAD={FAILING_DISK}", f"HEADWAY_DISK={self.disk}"]
         wrapper += ["MALLOC_PERTURB_=165", "G_SLICE=always-malloc"]
@@ -98,7 +97,6 @@ class FaultyMachine(Machine):
 
     def set_disk(self, mode: str) -> None:
         """tests/daemon/disk.c lists the modes. The empty mode is a healthy disk."""
-        self.has_had_disk_fault |= mode != ""
         (self.disk / "mode").write_text(mode)
 
     def launch(self) -> None:

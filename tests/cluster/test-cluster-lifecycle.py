@@ -9,6 +9,7 @@ return. tests/README.md describes the parts of this test.
 from __future__ import annotations
 
 import functools
+import json
 import os
 import pathlib
 import random
@@ -19,7 +20,9 @@ import unittest
 from cluster_harness import diagnose, main, tell, wait_until
 from leader_case import JobsCase
 from lifecycle_checks import abandon_statement
+from lifecycle_clients import Bus, Kind, Publish, Subscriber
 from lifecycle_faults import FAULTS
+from lifecycle_machines import History
 from lifecycle_round import Plan, Round
 from support import IS_LONG, long, needs
 
@@ -32,6 +35,33 @@ class Seeds(unittest.TestCase):
     def test_the_fixed_seeds_have_every_fault(self) -> None:
         planned = {fault for seed in FIXED_SEEDS for fault in Plan(seed).faults}
         self.assertEqual(planned, set(FAULTS))
+
+
+class Clashes(unittest.TestCase):
+    MESSAGE = {"id": 4, "type": "message", "data": 7}
+    CLOSE = {"id": 4, "type": "session_closed", "data": {}}
+
+    def find(self, *subscribers: list[dict], publishes: tuple[Publish, ...] = ()) -> set[int]:
+        """Each subscriber gets each of its events on a connection of its own."""
+        bus = Bus("jobs", Kind.SHARED, list(publishes))
+        for events in subscribers:
+            bus.subscribers.append(Subscriber(History(), bus, []))
+            for event in events:
+                bus.subscribers[-1].read([f"data: {json.dumps(event)}\n".encode(), b"\n"])
+        return {event.id for event in bus.find_clashes()}
+
+    def test_two_events_with_one_id_are_found(self) -> None:
+        for other in self.CLOSE, {**self.MESSAGE, "data": 8}:
+            self.assertEqual(self.find([other, self.MESSAGE]), {4})
+            self.assertEqual(self.find([other], [self.MESSAGE]), {4})
+            self.assertEqual(self.find([other], publishes=(Publish(7, 4, 0, 0),)), {4})
+
+    def test_one_event_with_two_ids_is_found(self) -> None:
+        self.assertEqual(self.find([self.MESSAGE, {**self.MESSAGE, "id": 5}]), {4, 5})
+
+    def test_an_event_may_be_repeated(self) -> None:
+        for event in self.MESSAGE, self.CLOSE:
+            self.assertEqual(self.find([event, event], [event]), set())
 
 
 class Remedy(JobsCase):

@@ -272,6 +272,23 @@ class WaitingTest(PositionCase):
                 self.assertEqual(told["session_closed"]["id"], last_id, query)
             self.wait_until_drained(b)
 
+    def test_a_close_keeps_its_id_on_a_machine_that_had_a_local_bus_of_that_name(self):
+        a, b = self.machine("a"), self.joining_machine("b")
+        b.call("PUT", "", {"storage": "local"}, 201)
+        b.post(*[{}] * 5)
+        b.shell("headway close jobs")
+        self.wait_until_drained(b)
+        frames = self.wait_on(b, "")
+        with self.frozen(b):
+            self.fill(a)
+            self.close(a)
+        gap, close = itertools.islice(frames, 2)
+        self.assertEqual((gap["data"]["firstId"], gap["data"]["lastId"], close["id"]), (1, 3, 4))
+        self.wait_until_drained(a)
+        self.wait_until_drained(b)
+        self.fill(a)
+        self.assertEqual(b.replay(f"?after={close['id']}"), [5, 6, 7])
+
     def test_a_reader_with_a_buffer_is_told_when_it_reconnects(self):
         a, b = self.machine("a"), self.joining_machine("b")
         for mode, last_id in ("fair=1", 4), ("mode=routed", 8), ("maxQueued=16", 12):

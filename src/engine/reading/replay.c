@@ -155,7 +155,7 @@ hw_replay_has_missed_bus (const HwLog *log, const HwCursor *cursor)
 void
 hw_replay_init_missed (HwReplay *self, const HwCursor *cursor, HwLogReader *reader)
 {
-  guint64 closed_id = reader->log->last_id;
+  guint64 closed_id = reader->log->cluster.closed_id;
   guint64 first_id = MIN (cursor->last_event_id + 1, closed_id - reader->log->cluster.n_closed);
 
   *self = (HwReplay){
