@@ -289,6 +289,23 @@ class WaitingTest(PositionCase):
         self.fill(a)
         self.assertEqual(b.replay(f"?after={close['id']}"), [5, 6, 7])
 
+    def test_a_reader_gets_a_gap_if_a_join_meets_the_close_and_creates_the_next_bus(self):
+        a, b = self.machine("a"), self.manual_machine("b")
+        b.request("PUT", "/bus/other", {"storage": "cluster"})
+        frames = self.wait_on(b, "")
+        self.fill(a)
+        a.stop()
+        join = self.enterContext(contextlib.closing(b.daemon.http()))
+        with self.transaction("UPDATE headway.bus SET state = 'closed' WHERE name = 'jobs'"):
+            headers = {"Content-Type": "application/json"}
+            join.request("PUT", "/bus/jobs", '{"storage": "cluster"}', headers)
+            waits = "SELECT pid FROM pg_stat_activity WHERE wait_event_type = 'Lock'"
+            wait_until(lambda: self.sql(waits), "the join")
+        self.assertEqual(join.getresponse().status, 201)
+        b.post({})
+        self.assertEqual(tell(frames, 1), ["restart"])
+        self.assertEqual(tell(frames, 1), [4])
+
     def test_a_reader_with_a_buffer_is_told_when_it_reconnects(self):
         a, b = self.machine("a"), self.joining_machine("b")
         for mode, last_id in ("fair=1", 4), ("mode=routed", 8), ("maxQueued=16", 12):
