@@ -19,6 +19,11 @@
 #define CONNECT_ATTEMPTS     100
 #define CONNECT_PAUSE_MAX_MS 200
 
+/* These count the bytes of a body after libsoup has decompressed it. */
+#define ERROR_PAGE_BYTES_MAX ((gsize) 1024 * 1024)
+#define ANSWER_BYTES_MAX     ((gsize) 256 * 1024 * 1024)
+#define PIECE_BYTES          ((gsize) 64 * 1024)
+
 /* What the server selected for the last TLS connection that a session has used. */
 typedef enum
 {
@@ -37,6 +42,7 @@ typedef struct
   SoupMessage *message;      /* owned */
   GBytes *body;              /* owned, nullable */
   GCancellable *cancellable; /* owned: the one that libsoup sees */
+  GByteArray *answer;        /* owned, nullable: what has been read of the response */
   int receive_bytes;
   guint n_attempts; /* that have found the listen queue full */
   gboolean is_stream;
@@ -298,22 +304,76 @@ start_later (GTask *task)
 }
 
 static void
-on_sent (GObject *source, GAsyncResult *result, gpointer user_data)
+disconnect_task (GTask *task)
 {
-  SoupSession *session = SOUP_SESSION (source);
+  g_object_set_data (G_OBJECT (g_task_get_cancellable (task)), TASK_KEY, NULL);
+  g_signal_handlers_disconnect_by_data (((Exchange *) g_task_get_task_data (task))->message, task);
+}
+
+static void read_piece (GTask *task, GInputStream *stream);
+
+static void
+on_piece (GObject *source, GAsyncResult *result, gpointer user_data)
+{
+  GInputStream *stream = G_INPUT_STREAM (source);
   g_autoptr (GTask) task = user_data;
   Exchange *self = g_task_get_task_data (task);
   g_autoptr (GError) error = NULL;
-  gpointer body = self->is_stream
-                    ? (gpointer) soup_session_send_finish (session, result, &error)
-                    : (gpointer) soup_session_send_and_read_finish (session, result, &error);
+  g_autoptr (GBytes) piece = g_input_stream_read_bytes_finish (stream, result, &error);
+  gboolean is_success = SOUP_STATUS_IS_SUCCESSFUL (soup_message_get_status (self->message));
+  gsize room = (is_success ? ANSWER_BYTES_MAX : ERROR_PAGE_BYTES_MAX) - self->answer->len;
+  gsize size = piece != NULL ? g_bytes_get_size (piece) : 0;
 
-  g_object_set_data (G_OBJECT (g_task_get_cancellable (task)), TASK_KEY, NULL);
-  g_signal_handlers_disconnect_by_data (self->message, task);
-  if (body != NULL)
+  if (size > 0)
+    g_byte_array_append (self->answer, g_bytes_get_data (piece, NULL), (guint) MIN (size, room));
+  if (size > 0 && size <= room)
     {
-      g_task_return_pointer (task, body,
-                             self->is_stream ? g_object_unref : (GDestroyNotify) g_bytes_unref);
+      read_piece (task, stream);
+      return;
+    }
+  /* This does not wait for the rest of a body, and frees the connection for the next request. */
+  g_input_stream_close (stream, self->cancellable, NULL);
+  disconnect_task (task);
+  if (piece == NULL)
+    {
+      refine_error (self, error);
+      g_task_return_error (task, g_steal_pointer (&error));
+    }
+  else if (size > room && is_success)
+    g_task_return_new_error (task, G_IO_ERROR, G_IO_ERROR_MESSAGE_TOO_LARGE, "too large");
+  else
+    g_task_return_pointer (task, g_byte_array_free_to_bytes (g_steal_pointer (&self->answer)),
+                           (GDestroyNotify) g_bytes_unref);
+}
+
+static void
+read_piece (GTask *task, GInputStream *stream)
+{
+  Exchange *self = g_task_get_task_data (task);
+
+  g_input_stream_read_bytes_async (stream, PIECE_BYTES, G_PRIORITY_DEFAULT, self->cancellable,
+                                   on_piece, g_object_ref (task));
+}
+
+static void
+on_sent (GObject *source, GAsyncResult *result, gpointer user_data)
+{
+  g_autoptr (GTask) task = user_data;
+  Exchange *self = g_task_get_task_data (task);
+  g_autoptr (GError) error = NULL;
+  g_autoptr (GInputStream) stream =
+               soup_session_send_finish (SOUP_SESSION (source), result, &error);
+
+  if (stream != NULL && !self->is_stream)
+    {
+      self->answer = g_byte_array_new ();
+      read_piece (task, stream);
+      return;
+    }
+  disconnect_task (task);
+  if (stream != NULL)
+    {
+      g_task_return_pointer (task, g_steal_pointer (&stream), g_object_unref);
       return;
     }
   refine_error (self, error);
@@ -346,12 +406,8 @@ start (GTask *task)
                                         G_CALLBACK (on_no_content), NULL);
   if (self->body != NULL)
     soup_message_set_request_body_from_bytes (self->message, "application/json", self->body);
-  if (self->is_stream)
-    soup_session_send_async (session, self->message, G_PRIORITY_DEFAULT, self->cancellable, on_sent,
-                             g_object_ref (task));
-  else
-    soup_session_send_and_read_async (session, self->message, G_PRIORITY_DEFAULT, self->cancellable,
-                                      on_sent, g_object_ref (task));
+  soup_session_send_async (session, self->message, G_PRIORITY_DEFAULT, self->cancellable, on_sent,
+                           g_object_ref (task));
 }
 
 static void
@@ -362,6 +418,7 @@ exchange_free (gpointer data)
   g_object_unref (self->message);
   g_object_unref (self->cancellable);
   g_clear_pointer (&self->body, g_bytes_unref);
+  g_clear_pointer (&self->answer, g_byte_array_unref);
   g_free (self);
 }
 

@@ -42,6 +42,7 @@ typedef struct
   /* Shuts down the sending side of the connection of the request with this cancellable, as soon as
    * the request has been sent. Not for TLS. */
   void (*hang_up) (GCancellable *cancellable);
+  /* Cuts the body of an error at 1 MiB. Any other fails above 256 MiB with MESSAGE_TOO_LARGE. */
   GBytes *(*finish_body) (GObject *session, GAsyncResult *result, GError **error);
   GInputStream *(*finish_stream) (GObject *session, GAsyncResult *result, GError **error);
   guint (*get_status) (GObject *session, GAsyncResult *result);

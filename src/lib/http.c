@@ -4,6 +4,7 @@
 
 #include "lib/http.h"
 
+#include "base/file.h"
 #include "base/json-slice.h"
 #include "lib/error.h"
 #include "lib/report.h"
@@ -168,17 +169,22 @@ is_exempt_from_proxy (const char *host)
   return FALSE;
 }
 
-/* The database itself would read the file only during the handshake, and ignore errors. */
+/* The database itself would read the file only during the handshake, without a limit, and ignore
+ * errors. */
 static GTlsDatabase *
 open_ca_file (const char *path, GError **error)
 {
   g_autofree char *absolute = g_canonicalize_filename (path, NULL);
   g_autoptr (GError) failure = NULL;
-  g_autolist (GTlsCertificate) certificates =
-                g_tls_certificate_list_new_from_file (absolute, &failure);
-  GTlsDatabase *database =
-    certificates != NULL ? g_tls_file_database_new (absolute, &failure) : NULL;
+  g_autolist (GTlsCertificate) certificates = NULL;
+  g_autofree char *contents = NULL;
+  GTlsDatabase *database = NULL;
+  gsize length;
 
+  if (hw_file_read (absolute, HW_CA_FILE_MIB, &contents, &length, &failure))
+    certificates = g_tls_certificate_list_new_from_file (absolute, &failure);
+  if (certificates != NULL)
+    database = g_tls_file_database_new (absolute, &failure);
   if (database == NULL)
     g_set_error (error, HEADWAY_ERROR, HEADWAY_ERROR_FAILED, _ ("cannot use the CA file %s: %s"),
                  path,
@@ -303,9 +309,10 @@ hw_web_convert_error (const GError *error)
                                        G_IO_ERROR_PERMISSION_DENIED, G_IO_ERROR_NETWORK_UNREACHABLE,
                                        G_IO_ERROR_WOULD_BLOCK };
   gboolean has_faults = error->domain == HW_WEB_CERTIFICATE_ERROR;
-  gboolean is_lasting =
-    has_faults || (error->domain == G_TLS_ERROR && error->code != G_TLS_ERROR_EOF &&
-                   error->code != G_TLS_ERROR_MISC);
+  gboolean is_too_large = g_error_matches (error, G_IO_ERROR, G_IO_ERROR_MESSAGE_TOO_LARGE);
+  gboolean is_lasting = has_faults || is_too_large ||
+                        (error->domain == G_TLS_ERROR && error->code != G_TLS_ERROR_EOF &&
+                         error->code != G_TLS_ERROR_MISC);
   GError *converted =
     g_error_new (HEADWAY_ERROR, is_lasting ? HEADWAY_ERROR_FAILED : HEADWAY_ERROR_UNAVAILABLE,
                  _ ("the HTTP request failed: %s"), error->message);
@@ -316,6 +323,12 @@ hw_web_convert_error (const GError *error)
       g_free (converted->message);
       converted->message =
         g_strdup (describe_certificate (has_faults ? (GTlsCertificateFlags) error->code : 0));
+    }
+  if (is_too_large)
+    {
+      g_free (converted->message);
+      converted->message = g_strdup (_ ("the response is larger than 256 MiB; ask for less, or "
+                                        "check that the address belongs to headwayd"));
     }
   if (g_error_matches (error, G_TLS_ERROR, G_TLS_ERROR_NOT_TLS))
     {

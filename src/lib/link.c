@@ -4,6 +4,7 @@
 #include "lib/link.h"
 
 #include "base/address.h"
+#include "base/file.h"
 #include "base/reconnect.h"
 #include "base/text.h"
 #include "lib/activation.h"
@@ -250,7 +251,7 @@ read_token_file (const char *path, GError **error)
   const char *text;
   gsize length;
 
-  if (g_file_get_contents (path, &contents, &length, &failure))
+  if (hw_file_read (path, HW_SECRET_FILE_MIB, &contents, &length, &failure))
     {
       text = contents;
       if (hw_text_skip_bom (&text, &length, &failure))

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 // Finds out where headwayd is and how to authenticate, from the options and the environment.
-import { readFileSync } from 'node:fs';
+import { closeSync, openSync, readSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 
@@ -11,6 +11,7 @@ export const UNIX_SCHEME = 'http+unix:';
  * Node.js truncates a longer path, and would then connect to whatever socket has the shorter name.
  */
 const SOCKET_PATH_BYTES_MAX = 107;
+const CA_FILE_BYTES_MAX = 16 << 20;
 
 export interface Address {
   text: string;
@@ -84,13 +85,29 @@ export function parseToken(token = process.env.HEADWAY_TOKEN ?? ''): string | un
   return token.trim() || undefined;
 }
 
+/** Does not ask for the size, because the file may be a pipe. */
+function readCaFile(path: string): string {
+  const bytes = Buffer.allocUnsafe(CA_FILE_BYTES_MAX + 1);
+  const file = openSync(path, 'r');
+  try {
+    for (let length = 0; length < bytes.length;) {
+      const count = readSync(file, bytes, length, bytes.length - length, null);
+      if (count === 0) return bytes.toString('utf8', 0, length);
+      length += count;
+    }
+  } finally {
+    closeSync(file);
+  }
+  throw new Error('it is larger than 16 MiB; check that it is the right file');
+}
+
 /**
  * Reads a CA file, and checks that it has a certificate. Node.js would accept any file, and then
  * distrust every server.
  */
 export function readAuthorities(path: string): string {
   try {
-    const text = readFileSync(path, 'utf8');
+    const text = readCaFile(path);
     if (!text.includes('CERTIFICATE-----'))
       throw new Error('it contains no certificate in PEM format');
     return text;

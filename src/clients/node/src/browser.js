@@ -23,7 +23,9 @@ const SILENCE_MAX_MS = 60_000;
 /** The attempts to renew a ticket. With the pauses between them, they take about 30 s. */
 const RENEWAL_ATTEMPTS = 15;
 /** This limit is above the largest event, and protects against a server that never ends a line. */
-const FRAME_CHARACTERS_MAX = 16 << 20;
+export const FRAME_CHARACTERS_MAX = 16 << 20;
+/** An error page is cut at this size. */
+export const ERROR_PAGE_MAX = 1 << 20;
 /** The most ids that `Seen` keeps, which is eight times the events of a default ring. */
 const SEEN_MAX = 8 * 65536;
 
@@ -279,7 +281,10 @@ class FrameParser {
       }
     }
     if (this.#rest.length + this.#frame.data.length > FRAME_CHARACTERS_MAX)
-      throw new Error(`an event has more than ${FRAME_CHARACTERS_MAX} characters`);
+      throw new HeadwayError(
+        'invalid_answer',
+        'an event of the stream is larger than 16 MiB; is this the address of headwayd?',
+      );
     return frames;
   }
 
@@ -317,7 +322,7 @@ async function* readFrames(connection, parser) {
       connection.expectData(Math.min(Math.max(limitMs, SILENCE_MIN_MS), SILENCE_MAX_MS));
     }
   } catch (error) {
-    throw connection.explain(error);
+    throw hasCode(error, 'invalid_answer') ? error : connection.explain(error);
   }
 }
 
@@ -861,9 +866,15 @@ class FetchConnection {
     }));
   }
 
+  /** A page only reads answers other than streams to report them, so each is cut as an error is. */
   async text() {
     const answer = await this.#answer;
-    const text = await answer.text().catch((error) => Promise.reject(this.explain(error)));
+    let text = '';
+    try {
+      for await (const piece of this.pieces()) if ((text += piece).length >= ERROR_PAGE_MAX) break;
+    } catch (error) {
+      throw this.explain(error);
+    }
     if (!answer.ok) throw this.#endpoint.refusal(await this.response, text);
     return text;
   }

@@ -3,10 +3,17 @@
 // meaning would change in that conversion is refused.
 import { checkList } from './browser.js';
 import { HeadwayError } from './errors.js';
-import type { Event, Query } from './types.js';
+import type { Codec } from './json.js';
+import type { Event, NewEvent, Query } from './types.js';
 
 /** The options that turn an event into a scheduled one. */
 export const TIMING = ['delayMs', 'at', 'everyMs', 'cron'] as const;
+
+/** The limits of headwayd for a batch. */
+const BATCH_EVENTS_MAX = 4096;
+const BATCH_BYTES_MAX = 16 << 20;
+/** A batch is encoded in slices of so many events. Encoding each one alone would be slower. */
+const SLICE_EVENTS = 64;
 
 /** The names `.` and `..` are refused too, because in a URL they would change the path. */
 function checkName(kind: string, name: string, length: number): string {
@@ -47,6 +54,29 @@ export function checkData<E extends { topic: unknown; data: unknown; priority?: 
   return event.priority === 0 || event.priority === null
     ? { ...event, priority: undefined }
     : event;
+}
+
+/** Stops reading `events` soon after they exceed a limit, with the error of headwayd. */
+export function encodeBatch(codec: Codec, events: Iterable<NewEvent>): string {
+  const refuse = (limit: number) =>
+    new HeadwayError(
+      'too_large',
+      'a batch can have at most 4096 events and 16 MiB; send several batches, or use a publisher',
+      { status: 413, details: { limit } },
+    );
+  const slice: NewEvent[] = [];
+  let text = '';
+  let count = 0;
+  const flush = () => {
+    text += (text && ',') + codec.encode('the event', slice.splice(0)).slice(1, -1);
+    if (text.length > BATCH_BYTES_MAX) throw refuse(BATCH_BYTES_MAX);
+  };
+  for (const event of events) {
+    if (++count > BATCH_EVENTS_MAX) throw refuse(BATCH_EVENTS_MAX);
+    if (slice.push(checkData(event)) === SLICE_EVENTS) flush();
+  }
+  if (slice.length > 0) flush();
+  return `[${text}]`;
 }
 
 export function joinList(name: string, list: readonly string[] | undefined): string | undefined {

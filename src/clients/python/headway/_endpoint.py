@@ -19,6 +19,7 @@ from ._protocol import NDJSON, Answer, is_error_of_headwayd, to_error
 from ._types import Error
 
 UNIX_SCHEME = "http+unix:"
+CA_FILE_MAX = 16 << 20  # bytes
 
 
 def default_address() -> str:
@@ -112,6 +113,8 @@ def parse_token(token: str | bytes | None) -> str:
 
 def _load_trust(ca_file: str | os.PathLike[str] | None) -> ssl.SSLContext:
     try:
+        if ca_file and os.stat(ca_file).st_size > CA_FILE_MAX:
+            raise OSError("it is larger than 16 MiB; check that it is the right file")
         trust = ssl.create_default_context(cafile=ca_file)
     except OSError as error:
         raise ValueError(f"cannot use the CA file {ca_file}: {error}") from error

@@ -40,6 +40,7 @@ from ._urls import explain_database, merge_options, split_url
 
 T = TypeVar("T")
 
+TOKEN_FILE_MAX = 1 << 20  # bytes
 SYSTEM_SOCKET = "/run/headway/http.sock"
 # the error codes for a missing bus or group
 MISSING = "closed", "session_not_found", "no_such_group"
@@ -523,7 +524,10 @@ def find_buses(url: str | None, options: Mapping[str, Any]) -> Buses:
     token = None
     if options.get("token_file") is not None:
         try:
-            token = pathlib.Path(options["token_file"]).expanduser().read_bytes()
+            with pathlib.Path(options["token_file"]).expanduser().open("rb") as file:
+                token = file.read(TOKEN_FILE_MAX + 1)
+            if len(token) > TOKEN_FILE_MAX:
+                raise OSError(f"{file.name} is larger than 1 MiB; check that it is the right file")
         except OSError as error:
             raise ValueError(f"cannot read the token_file: {error}") from None
     ca_file = None if options.get("ca_file") is None else os.fspath(options["ca_file"])

@@ -19,7 +19,7 @@ from kombu.exceptions import DecodeError, EncodeError
 
 from .. import _calls
 from .._protocol import Backoff, bus_path, fetch, is_temporary, with_query
-from .._types import Error, Json, encode, log, warn_once
+from .._types import ANSWER_MAX, Error, Json, encode, log, warn_once
 from ._buses import RETRY_FOR, Buses, in_batches
 from ._health import describe_loss
 from ._messages import to_bytes
@@ -218,6 +218,8 @@ class States:
             payload = backend.encode({**meta, **dict.fromkeys(bulk, [])})
             if isinstance(data := to_data(payload, backend.content_type), dict):
                 yield {**data, **extra}
+        if len(to_bytes(payload)) > ANSWER_MAX:  # a reader would refuse to decompress it
+            return
         yield {
             **{name: meta[name] for name in ("status", "task_id") if name in meta},
             **to_compressed(payload),

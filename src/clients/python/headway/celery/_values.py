@@ -14,7 +14,8 @@ import os
 import zlib
 from typing import Any, Callable, Iterable, Iterator
 
-from .._types import Json
+from .._answers import inflate
+from .._types import ANSWER_MAX, Error, Json
 from ._buses import Buses
 from ._messages import parse, to_base64, to_bytes
 
@@ -32,12 +33,19 @@ def to_compressed(payload: str | bytes) -> Json:
     return {"zlib": to_base64(zlib.compress(to_bytes(payload)))}
 
 
+def _decompress(packed: bytes) -> bytes:
+    """A small event can expand a thousand times, so this has the limit of an answer."""
+    if len(payload := inflate(packed, ANSWER_MAX)) > ANSWER_MAX:
+        raise Error("a stored state is larger than 256 MiB after decompression", "too_large")
+    return payload
+
+
 def to_payload(data: Any) -> str | bytes:
     if isinstance(data, str):
         return base64.b64decode(data)
     # A state always has the member "result", which tells it from the output of to_compressed().
     return (
-        zlib.decompress(base64.b64decode(data["zlib"]))
+        _decompress(base64.b64decode(data["zlib"]))
         if "zlib" in data and "result" not in data
         else json.dumps(data)
     )
@@ -55,7 +63,7 @@ def _split(buses: Buses, payload: str | bytes) -> list[list[Any]]:
 
 
 def _join(texts: Iterable[str]) -> bytes:
-    return zlib.decompress(b"".join(map(base64.b64decode, texts)))
+    return _decompress(b"".join(map(base64.b64decode, texts)))
 
 
 def _read_data(buses: Buses, bus: str, topic: str) -> Iterator[Any]:
