@@ -54,13 +54,35 @@ read_integer (const char *text, gsize length)
            : NULL;
 }
 
+/* Sets each element of @members to the value in @object for the field with the same index. One pass
+ * does this, because a search for each field would skip over a large event again and again. */
+static void
+find_members (const HwField *fields, const HwJson *object, HwJson *members)
+{
+  HwJsonIter iter;
+  HwJson name, value;
+
+  hw_json_iter_init (&iter, object);
+  while (hw_json_iter_next (&iter, &name, &value))
+    for (const HwField *at = fields; at->key != NULL; at++)
+      if (hw_json_string_equals (&name, hw_field_get_json_name (at)))
+        {
+          members[at - fields] = value;
+          break;
+        }
+}
+
 /* @is_tuple: the values follow each other without their keys, so none may be missing. */
 static gboolean
 read_members (const HwField *fields, const HwJson *json, gboolean is_tuple, GVariantBuilder *to)
 {
+  HwJson members[HW_FIELDS_MAX] = { 0 };
+
+  if (json->type == HW_JSON_OBJECT)
+    find_members (fields, json, members);
   for (const HwField *at = fields; at->key != NULL; at++)
     {
-      HwJson member = *json;
+      const HwJson *member = (at->flags & HW_FIELD_WHOLE_BODY) != 0 ? json : &members[at - fields];
       GVariant *value = NULL;
 
       if (at->type == HW_FIELD_STRUCT && !read_members (at->fields, json, is_tuple, to))
@@ -69,20 +91,23 @@ read_members (const HwField *fields, const HwJson *json, gboolean is_tuple, GVar
         continue;
       if ((at->flags & HW_FIELD_WHOLE_BODY) == 0 && json->type != HW_JSON_OBJECT)
         return FALSE;
-      if ((at->flags & HW_FIELD_WHOLE_BODY) != 0 ||
-          hw_json_get_member (json, hw_field_get_json_name (at), &member))
-        value = read_value (at, &member);
+      if (member->text != NULL)
+        value = read_value (at, member);
       else if ((at->flags & HW_FIELD_SPARSE) == HW_FIELD_SPARSE)
         continue;
       else if ((at->flags & HW_FIELD_OPTIONAL) != 0)
         value = hw_field_get_default (at);
       else if (!is_tuple && (at->flags & HW_FIELD_REQUIRED) == 0)
         continue;
-      if ((at->flags & HW_FIELD_NULLABLE) != 0 && member.type == HW_JSON_NULL)
+      if ((at->flags & HW_FIELD_NULLABLE) != 0 && member->text != NULL &&
+          member->type == HW_JSON_NULL)
         continue;
       if (value == NULL)
         return FALSE;
-      g_variant_builder_add_value (to, is_tuple ? value : g_variant_new ("{sv}", at->key, value));
+      if (!is_tuple)
+        value =
+          g_variant_new_dict_entry (g_variant_new_string (at->key), g_variant_new_variant (value));
+      g_variant_builder_add_value (to, value);
     }
   return TRUE;
 }

@@ -572,14 +572,16 @@ hw_dict_from_properties (GVariant *properties)
 {
   g_autoptr (GString) key = g_string_new (NULL);
   GVariantBuilder dict;
-  GVariantIter iter;
-  const char *name;
-  GVariant *value;
 
   g_variant_builder_init (&dict, G_VARIANT_TYPE_VARDICT);
-  g_variant_iter_init (&iter, properties);
-  while (g_variant_iter_loop (&iter, "{&sv}", &name, &value))
+  /* Format strings would take most of the time of a list of buses. */
+  for (gsize i = 0, n = g_variant_n_children (properties); i < n; i++)
     {
+      g_autoptr (GVariant) entry = g_variant_get_child_value (properties, i);
+      g_autoptr (GVariant) property = g_variant_get_child_value (entry, 0);
+      g_autoptr (GVariant) value = g_variant_get_child_value (entry, 1);
+      const char *name = g_variant_get_string (property, NULL);
+
       g_string_truncate (key, 0);
       for (const char *at = name; *at != '\0'; at++)
         {
@@ -587,7 +589,8 @@ hw_dict_from_properties (GVariant *properties)
             g_string_append_c (key, '-');
           g_string_append_c (key, g_ascii_tolower (*at));
         }
-      g_variant_builder_add (&dict, "{sv}", key->str, value);
+      g_variant_builder_add_value (&dict, g_variant_new_dict_entry (g_variant_new_string (key->str),
+                                                                    value));
     }
   return g_variant_builder_end (&dict);
 }

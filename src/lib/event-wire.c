@@ -273,22 +273,40 @@ hw_received_from_envelope (HwJsonSlice json)
   return self;
 }
 
+static char *
+dup_child_string (GVariant *tuple, gsize index)
+{
+  g_autoptr (GVariant) child = g_variant_get_child_value (tuple, index);
+
+  return g_variant_dup_string (child, NULL);
+}
+
+/* g_variant_get() would spend more time on its format string than on the event. */
 HeadwayEvent *
 hw_received_from_variant (GVariant *tuple, gboolean is_routed)
 {
   HeadwayEvent *self = headway_event_new (NULL, NULL);
-  g_autoptr (GVariant) extra = NULL;
+  g_autoptr (GVariant) id = g_variant_get_child_value (tuple, 0);
+  g_autoptr (GVariant) timestamp = g_variant_get_child_value (tuple, 4);
+  g_autoptr (GVariant) extra = g_variant_get_child_value (tuple, 6);
 
-  g_variant_get (tuple, "(tsssxs@a{sv})", &self->id, &self->topic, &self->event_type,
-                 &self->principal, &self->timestamp, &self->data, &extra);
+  self->id = g_variant_get_uint64 (id);
+  self->topic = dup_child_string (tuple, 1);
+  self->event_type = dup_child_string (tuple, 2);
+  self->principal = dup_child_string (tuple, 3);
+  self->timestamp = g_variant_get_int64 (timestamp) / 1000 * 1000;
+  self->data = dup_child_string (tuple, 5);
   self->is_received = TRUE;
   self->is_routed = is_routed;
   self->resume_id = is_routed ? 0 : self->id;
-  self->timestamp -= self->timestamp % 1000;
-  g_variant_lookup (extra, "client", "s", &self->originator);
-  g_variant_lookup (extra, "retain", "b", &self->retain);
-  g_variant_lookup (extra, "resume-id", "t", &self->resume_id);
-  if (!g_variant_lookup (extra, "meta", "s", &self->meta))
+  if (g_variant_n_children (extra) > 0)
+    {
+      g_variant_lookup (extra, "client", "s", &self->originator);
+      g_variant_lookup (extra, "retain", "b", &self->retain);
+      g_variant_lookup (extra, "resume-id", "t", &self->resume_id);
+      g_variant_lookup (extra, "meta", "s", &self->meta);
+    }
+  if (self->meta == NULL)
     self->meta =
       g_strdup_printf ("{\"serverTimestamp\":%" G_GINT64_FORMAT "}", self->timestamp / 1000);
   self->priority = read_priority (self->meta);

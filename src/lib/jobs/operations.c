@@ -164,25 +164,23 @@ write_next_request (HwCall *call, GVariant *page, const char *next)
 gboolean
 hw_call_add_page (HwCall *call, GVariant *page)
 {
-  GVariantBuilder pages = G_VARIANT_BUILDER_INIT (G_VARIANT_TYPE ("aa{sv}"));
-  g_autoptr (GVariant) before = call->result;
-  g_autoptr (GVariant) last = page;
-  const char *next = "";
-  gboolean has_more;
+  /* g_variant_lookup() would serialize the whole page, and so slow down every access to it. */
+  g_auto (GVariantDict) fields = G_VARIANT_DICT_INIT (page);
+  g_autofree char *next = NULL;
+  gboolean has_more = TRUE;
 
-  for (gsize i = 0; before != NULL && i < g_variant_n_children (before); i++)
-    {
-      g_autoptr (GVariant) earlier = g_variant_get_child_value (before, i);
-
-      g_variant_builder_add_value (&pages, earlier);
-    }
-  g_variant_builder_add_value (&pages, last);
-  call->result = g_variant_ref_sink (g_variant_builder_end (&pages));
+  if (call->pages == NULL)
+    call->pages = g_ptr_array_new_with_free_func ((GDestroyNotify) g_variant_unref);
+  g_ptr_array_add (call->pages, page);
   /* A list of jobs has a `next` even on its last page, where `more` is false. On D-Bus, a list of
    * scheduled events has no `more`, and ends with an empty `next`. */
-  g_variant_lookup (last, "next", "&s", &next);
-  return *next != '\0' && (!g_variant_lookup (last, "more", "b", &has_more) || has_more) &&
-         write_next_request (call, last, next);
+  g_variant_dict_lookup (&fields, "next", "s", &next);
+  g_variant_dict_lookup (&fields, "more", "b", &has_more);
+  if (next != NULL && *next != '\0' && has_more && write_next_request (call, page, next))
+    return TRUE;
+  call->result = g_variant_ref_sink (
+    g_variant_new_array (NULL, (GVariant **) call->pages->pdata, call->pages->len));
+  return FALSE;
 }
 
 /* Stores @reply, (transfer full), which is NULL for a malformed answer. The list of failed jobs has

@@ -26,8 +26,9 @@ HwCall *hw_method_operation (HwOperationId operation,
 void hw_call_set_operation (HwCall *call, HwOperationId operation);
 /* @request: (transfer floating). */
 void hw_call_set_request (HwCall *call, GVariant *request);
-/* Adds @page, (transfer full), to the result of @call. A call with a `take_reply` of its own has to
- * do that itself. Returns: whether @call now asks for the next page. */
+/* Adds @page, (transfer full), to the pages of @call, which become its result after the last one. A
+ * call with a `take_reply` of its own has to call this itself. Returns: whether @call now asks for
+ * the next page. */
 gboolean hw_call_add_page (HwCall *call, GVariant *page);
 /* Makes the call that ends the waiting takes of this connection. It exists only on D-Bus. */
 HwCall *hw_method_cancel_take (const char *bus, const char *group);
