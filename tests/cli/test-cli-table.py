@@ -184,6 +184,15 @@ class Jobs(TableCase):
             [row[0] for row in self.table("q", rows=15)[1:6]], ["26", "27", "28", "29", "30"]
         )
 
+    def test_each_id_is_asked_for_once(self) -> None:
+        self.headway("group", "create", "q", "g")
+        self.headway("pub", "q", "t", "--lines", stdin=b"1\n" * 1500)
+        self.assertEqual(
+            [job["id"] for job in self.jobs("q", "701-1500", "1-700")], [*range(1, 1501)]
+        )
+        self.env["G_DBUS_DEBUG"] = "message"
+        self.assertEqual(self.headway("jobs", "q", "1-1500").count(b"member -> 'ListJobs'"), 3)
+
     def test_the_details_have_the_stack(self):
         self.headway("group", "create", "q", "g")
         self.headway("pub", "q", "t", "1")
@@ -234,6 +243,51 @@ class Jobs(TableCase):
             check=True,
             timeout=PATIENCE,
         )
+
+
+class ManyBuses(TableCase):
+    """A screen of 14 rows has room for four jobs."""
+
+    def fill(self, n_buses: int, n_jobs: int) -> None:
+        for number in range(n_buses):
+            self.call("PUT", f"/bus/q{number:02}", b"{}")
+            self.call("PUT", f"/bus/q{number:02}/groups/g", b"{}")
+            self.publish(f"q{number:02}", *[{"topic": "t", "data": 0}] * n_jobs)
+
+    def shown(self) -> list[str]:
+        heading, *rows = self.table(rows=14)[:5]
+        return [" ".join(row[: heading.index("STATE") + 1]) for row in rows]
+
+    def test_the_buses_share_the_screen_and_failed_jobs_go_first(self) -> None:
+        self.fill(3, 5)
+        self.assertEqual(
+            self.shown(), ["q00 1 waiting", "q00 2 waiting", "q01 1 waiting", "q02 1 waiting"]
+        )
+        self.headway("work", "q02", "g", *WORK, "false", status=1)
+        self.assertEqual(self.shown(), [f"{number} failed" for number in (2, 3, 4, 5)])
+        self.headway("retry", "q02", "2-4")
+        self.assertEqual(
+            self.shown(), ["q02 1 failed", "q02 5 failed", "q00 1 waiting", "q01 1 waiting"]
+        )
+        self.assertIn(["… and 11 more; a pipe gets all"], self.table(rows=14))
+
+    def test_a_screen_fetches_little_more_than_it_shows(self) -> None:
+        self.fill(30, 10)
+        # GDBus then prints each message.
+        self.env["G_DBUS_DEBUG"] = "message"
+        trace = "\n".join(self.screen("jobs", rows=14))
+        self.assertEqual(trace.count("member -> 'ListGroups'"), 30)
+        self.assertEqual(trace.count("member -> 'ListJobs'"), 5)
+        self.assertIn(trace.count("'state': <'waiting'>"), range(4, 16))
+
+    def test_the_newest_jobs_of_all_buses(self) -> None:
+        self.fill(6, 2)
+        self.headway("group", "create", "q05", "h", "--from=oldest")
+        self.assertEqual(
+            [(job["bus"], job["id"], job["group"]) for job in self.jobs("--last=3")],
+            [("q05", 1, "h"), ("q05", 2, "g"), ("q05", 2, "h")],
+        )
+        self.assertEqual([job["group"] for job in self.jobs("q05", "--last=1")], ["h"])
 
 
 @needs("release:0.4.0")

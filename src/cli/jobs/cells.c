@@ -20,7 +20,10 @@ hw_cli_measure (const char *text)
 {
   guint width = 0;
 
-  for (; *text != '\0'; text = g_utf8_next_char (text))
+  /* Most cells are ASCII, which needs no Unicode tables. */
+  while (text[width] != '\0' && (guchar) text[width] < 0x80)
+    width++;
+  for (text += width; *text != '\0'; text = g_utf8_next_char (text))
     width += measure_character (text);
   return width;
 }
@@ -38,14 +41,17 @@ void
 hw_cli_append_cell (GString *line, const char *text, guint width, guint limit)
 {
   gsize start = line->len;
-  guint used;
+  guint used = hw_cli_measure (text);
 
-  if (hw_cli_measure (text) <= limit)
+  if (used <= limit)
     g_string_append (line, text);
   else
-    g_string_append (g_string_append_len (line, text, skip (text, MAX (limit, 1) - 1) - text), "…");
-  used = hw_cli_measure (line->str + start);
-  g_string_append_printf (line, "%*s", (int) (width - MIN (used, width)), "");
+    {
+      g_string_append_len (line, text, skip (text, MAX (limit, 1) - 1) - text);
+      used = hw_cli_measure (g_string_append (line, "…")->str + start);
+    }
+  for (; used < width; used++)
+    g_string_append_c (line, ' ');
 }
 
 static gsize

@@ -35,9 +35,8 @@ hw_cli_groups_sum (GVariant *groups, const char *name, const char *key)
   for (gsize i = 0; i < g_variant_n_children (groups); i++)
     {
       g_autoptr (GVariant) group = g_variant_get_child_value (groups, i);
-      g_autofree char *found = hw_cli_dbus_dup_text (group, "name");
 
-      if (name == NULL || g_str_equal (found, name))
+      if (name == NULL || hw_cli_dbus_has_text (group, "name", name))
         sum += hw_cli_dbus_get_number (group, key);
     }
   return sum;

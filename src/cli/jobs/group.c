@@ -45,9 +45,8 @@ typedef struct
 static char *
 dup_name (GVariant *group)
 {
-  const char *name = "";
+  g_autofree char *name = hw_cli_dbus_dup_text (group, "name");
 
-  g_variant_lookup (group, "name", "&s", &name);
   return hw_cli_neutralise (name, -1);
 }
 
@@ -118,9 +117,9 @@ get_obstacle (GVariant *group)
   };
   g_autofree char *blocked = hw_cli_dbus_dup_text (group, "blocked");
   g_autofree char *name = hw_cli_dbus_dup_text (group, "name");
-  gboolean is_paused;
+  g_autoptr (GVariant) paused = g_variant_lookup_value (group, "paused", G_VARIANT_TYPE_BOOLEAN);
 
-  if (g_variant_lookup (group, "paused", "b", &is_paused) && is_paused)
+  if (paused != NULL && g_variant_get_boolean (paused))
     return _ ("paused");
   if (g_str_equal (name, HW_RUN_GROUP) && hw_run_disk_is_short ())
     return hw_run_disk_explain ();
@@ -361,7 +360,7 @@ append_table (GVariant *groups, gboolean has_bus, GString *table)
 static GVariant *
 list_all_groups (HeadwayClient *client, GError **error)
 {
-  g_auto (GStrv) buses = hw_cli_select_buses (client, NULL, FALSE, error);
+  g_auto (GStrv) buses = hw_cli_select_buses (client, NULL, error);
   g_auto (GVariantBuilder) all = G_VARIANT_BUILDER_INIT (G_VARIANT_TYPE ("aa{sv}"));
 
   for (char **bus = buses; buses != NULL && *bus != NULL; bus++)

@@ -11,7 +11,7 @@ typedef struct
 {
   const char *bus;    /* nullable: all buses with jobs */
   const char *group;  /* nullable */
-  GVariant *selector; /* of headway_client_list_jobs() */
+  GVariant *selector; /* of headway_client_list_jobs(), with its ids in ascending order */
   guint n_ids;        /* how many ids the user has named */
   guint n_last;       /* the value of --last; 0: no limit */
   /* Jobs are selected by id, state, topic or principal, so the counters of the groups do not

@@ -3,9 +3,7 @@
 
 #include "cli/jobs/job-table.h"
 
-#include "cli/dbus.h"
 #include "cli/jobs/cells.h"
-#include "cli/jobs/run/queue.h"
 
 #include <glib/gi18n.h>
 
@@ -310,9 +308,7 @@ append_to_terminal (const HwCliJobTable *self, GString *out, GPtrArray *jobs)
   g_autoptr (GPtrArray) others = g_ptr_array_new ();
 
   for (guint i = 0; i < jobs->len; i++)
-    g_ptr_array_add (hw_cli_dbus_has_text (jobs->pdata[i], "group", HW_RUN_GROUP) ? commands
-                                                                                  : others,
-                     jobs->pdata[i]);
+    g_ptr_array_add (hw_cli_job_is_command (jobs->pdata[i]) ? commands : others, jobs->pdata[i]);
   if (commands->len > 0 || (jobs->len == 0 && self->has_commands && !self->has_heading))
     append_commands (self, out, commands);
   if (others->len > 0 || (jobs->len == 0 && !self->has_commands && !self->has_heading))
@@ -333,8 +329,9 @@ append_to_pipe (HwCliJobTable *self, GString *out, GPtrArray *jobs)
   for (guint i = 0; i < jobs->len * n; i++)
     g_ptr_array_add (cells, hw_cli_job_dup_fact (jobs->pdata[i / n], job_specs[i % n].fact));
   for (guint i = 0; i < cells->len; i++)
-    self->widths[i % n] =
-      MIN (MAX (self->widths[i % n], hw_cli_measure (cells->pdata[i])), PIPE_WIDTH_MAX);
+    if (self->widths[i % n] < PIPE_WIDTH_MAX)
+      self->widths[i % n] =
+        MIN (MAX (self->widths[i % n], hw_cli_measure (cells->pdata[i])), PIPE_WIDTH_MAX);
   for (guint first = 0; first < cells->len; first += n)
     {
       for (guint i = self->has_bus ? 0 : 1; i < n; i++)
@@ -342,7 +339,8 @@ append_to_pipe (HwCliJobTable *self, GString *out, GPtrArray *jobs)
           hw_cli_append_cell (line, cells->pdata[first + i], self->widths[i], G_MAXUINT);
           g_string_append (line, GAP);
         }
-      end_line (out, line, G_MAXUINT);
+      g_string_append_c (g_string_append (out, g_strchomp (line->str)), '\n');
+      g_string_truncate (line, 0);
     }
 }
 

@@ -19,7 +19,7 @@ typedef struct
   guint widths[HW_CLI_JOB_NOTE + 1]; /* of the columns in a pipe; they only grow */
 } HwCliJobTable;
 
-/* Appends a line for each of @jobs (of `a{sv}`), which are the next part of the table. In a pipe,
+/* Appends a line for each of @jobs (of HwCliJob), which are the next part of the table. In a pipe,
  * only the first part has a heading. On a terminal, each part chooses its own columns, and the
  * commands of `headway run` are in a separate table. */
 void hw_cli_job_table_append (HwCliJobTable *self, GString *out, GPtrArray *jobs);

@@ -3,11 +3,8 @@
 
 #include "cli/jobs/job-view.h"
 
-#include "base/json-slice.h"
-#include "base/operations.h"
-#include "cli/dbus.h"
+#include "base/fields-json.h"
 #include "cli/jobs/group.h"
-#include "cli/jobs/run/queue.h"
 
 #include <glib/gi18n.h>
 
@@ -24,180 +21,115 @@ hw_cli_jobs_add (GPtrArray *jobs, GVariant *list)
 }
 
 void
-hw_cli_job_append_json (GString *out, GVariant *job)
+hw_cli_job_append_json (GString *out, const HwCliJob *job)
 {
-  const char *bus;
-  gint64 duration_us;
+  gsize start = out->len;
 
-  for (const HwField *at = hw_job_fields; at->key != NULL; at++)
-    {
-      g_autoptr (GVariant) value = g_variant_lookup_value (job, at->key, NULL);
-      g_autofree char *text = hw_cli_dbus_dup_text (job, at->key);
-
-      if (value == NULL && (at->flags & HW_FIELD_NULLABLE) == 0)
-        continue;
-      g_string_append_printf (out, "%c\"%s\":", at == hw_job_fields ? '{' : ',',
-                              hw_field_get_json_name (at));
-      if (value == NULL)
-        g_string_append (out, "null");
-      else if (at->type == HW_FIELD_TIME)
-        g_string_append (out, HW_CLI_NUMBER ((guint64) g_variant_get_int64 (value) / 1000));
-      else if (at->type == HW_FIELD_JSON || at->type == HW_FIELD_EVENT)
-        g_string_append (out, g_strdelimit (text, "\r\n", ' '));
-      else if (at->type == HW_FIELD_STRING || at->type == HW_FIELD_WORD)
-        hw_json_slice_append_string (out, text, strlen (text));
-      else
-        g_variant_print_string (value, out, FALSE);
-    }
-  if (g_variant_lookup (job, "duration-us", "x", &duration_us))
+  hw_fields_append_members (g_string_append_c (out, '{'), hw_job_fields, &job->info,
+                            &(HwJsonFormat){ 0 });
+  if (*job->event != '\0')
+    g_string_append (g_string_append (out, ",\"event\":"), job->event);
+  if (job->duration_us > 0)
     g_string_append_printf (out, ",\"durationMs\":%s",
-                            HW_CLI_NUMBER ((guint64) duration_us / 1000));
-  if (g_variant_lookup (job, "bus", "&s", &bus))
-    hw_json_slice_append_string (g_string_append (out, ",\"bus\":"), bus, strlen (bus));
+                            HW_CLI_NUMBER ((guint64) job->duration_us / 1000));
+  if (job->bus != NULL)
+    hw_json_slice_append_string (g_string_append (out, ",\"bus\":"), job->bus, strlen (job->bus));
+  /* A result or a progress may have line breaks between its tokens. */
+  for (char *at = out->str + start; (at = strpbrk (at, "\r\n")) != NULL;)
+    *at = ' ';
   g_string_append (out, "}\n");
 }
 
 /* --- Facts ----------------------------------------------------------------------------------- */
 
-/* Returns: (transfer full): a member of the event of @job as JSON; "" if there is none. */
+/* Returns: (transfer full): the value of @json if that is a JSON string, and otherwise @json
+ * itself. */
 static char *
-dup_of_event (GVariant *job, const char *name)
+unquote (HwJsonSlice json)
 {
-  g_autofree char *event = hw_cli_dbus_dup_text (job, "event");
-  HwJsonSlice value;
+  char *text = *json.text == '"' ? hw_json_slice_dup_string (json) : NULL;
 
-  return hw_json_slice_get_member (hw_json_slice_of (event), name, &value)
-           ? g_strndup (value.text, value.length)
-           : g_strdup ("");
+  return text != NULL ? text : g_strndup (json.text, json.length);
 }
 
-/* @json: (transfer full). Returns: (transfer full): the value of @json if that is a JSON string,
- * and otherwise @json itself. */
+/* Returns: (transfer full): the time since @since_ms, or "" for 0. */
 static char *
-unquote (char *json)
+dup_elapsed (gint64 since_ms)
 {
-  g_autofree char *held = json;
-  char *text = hw_json_slice_dup_string (hw_json_slice_of (json));
-
-  return text != NULL ? text : g_steal_pointer (&held);
-}
-
-/* Returns: microseconds since 1970, or 0. @key: NULL for the time of the event. */
-static gint64
-get_time (GVariant *job, const char *key)
-{
-  g_autofree char *meta = key == NULL ? dup_of_event (job, "_meta") : NULL;
-  gint64 time_us = 0;
-
-  if (key == NULL)
-    return (gint64) hw_json_text_get_uint64 (meta, "serverTimestamp") * 1000;
-  g_variant_lookup (job, key, "x", &time_us);
-  return time_us;
-}
-
-gint64
-hw_cli_job_get_time (GVariant *job)
-{
-  return get_time (job, NULL);
-}
-
-/* Returns: (transfer full): the time since @since_us, or "" for 0. */
-static char *
-dup_elapsed (gint64 since_us)
-{
-  return since_us > 0 ? hw_cli_format_age ((guint64) MAX (g_get_real_time () - since_us, 0) / 1000)
+  return since_ms > 0 ? hw_cli_format_age ((guint64) MAX (g_get_real_time () / 1000 - since_ms, 0))
                       : g_strdup ("");
 }
 
 /* Returns: (transfer full): "" unless the job is running. */
 static char *
-dup_running_time (GVariant *job)
+dup_running_time (const HwCliJob *job)
 {
-  return dup_elapsed (hw_cli_dbus_has_text (job, "state", "running") ? get_time (job, "started-at")
-                                                                     : 0);
+  return dup_elapsed (job->info.status == HW_STATUS_RUNNING ? job->info.started_ms : 0);
 }
 
 /* Returns: (transfer full): the duration of a finished command, or else how long the job has been
  * running, or "". */
 static char *
-dup_run_time (GVariant *job)
+dup_run_time (const HwCliJob *job)
 {
-  gint64 duration_us = get_time (job, "duration-us");
-
-  if (duration_us == 0)
+  if (job->duration_us == 0)
     return dup_running_time (job);
-  return duration_us < PRECISE_US ? g_strdup_printf ("%.2fs", (double) duration_us / G_USEC_PER_SEC)
-                                  : hw_cli_format_age ((guint64) duration_us / 1000);
+  return job->duration_us < PRECISE_US
+           ? g_strdup_printf ("%.2fs", (double) job->duration_us / G_USEC_PER_SEC)
+           : hw_cli_format_age ((guint64) job->duration_us / 1000);
 }
 
 static char *
-dup_state (GVariant *job)
+dup_state (const HwCliJob *job)
 {
-  g_autofree char *state = hw_cli_dbus_dup_text (job, "state");
-  gboolean is_cancelling;
+  const char *state = hw_job_status_names[job->info.status];
 
-  if (g_variant_lookup (job, "postponed", "b", NULL))
+  if (job->info.is_postponed)
     return g_strdup ("postponed");
-  return g_variant_lookup (job, "cancelling", "b", &is_cancelling)
-           ? g_strdup_printf (_ ("%s, cancelling"), state)
-           : g_steal_pointer (&state);
-}
-
-static int
-get_priority (GVariant *job)
-{
-  int priority = 0;
-
-  g_variant_lookup (job, "priority", "i", &priority);
-  return priority;
+  return job->info.is_cancelling ? g_strdup_printf (_ ("%s, cancelling"), state) : g_strdup (state);
 }
 
 /* --- Details --------------------------------------------------------------------------------- */
 
 static char *
-dup_time (GVariant *job, const char *key)
+dup_time (gint64 time_ms)
 {
-  return get_time (job, key) > 0 ? hw_cli_format_time (get_time (job, key)) : g_strdup ("");
+  return time_ms > 0 ? hw_cli_format_time (time_ms * 1000) : g_strdup ("");
 }
 
 void
-hw_cli_job_append_details (GString *out, GVariant *job)
+hw_cli_job_append_details (GString *out, const HwCliJob *job)
 {
-  guint64 attempts = hw_cli_dbus_get_number (job, "attempts");
-  g_autofree char *state = hw_cli_dbus_dup_text (job, "state");
+  const HwJobInfo *info = &job->info;
   /* The worker of `headway run` wakes a postponed command itself, so its `retry-at` would mislead
    * and is not shown. */
-  gboolean is_held = g_variant_lookup (job, "postponed", "b", NULL) &&
-                     hw_cli_dbus_has_text (job, "group", HW_RUN_GROUP);
-  gboolean is_expired;
+  gboolean is_held = info->is_postponed && hw_cli_job_is_command (job);
   const struct
   {
     const char *label;
     char *text;
   } facts[] = {
-    { _ ("job"), g_strdup (HW_CLI_NUMBER (hw_cli_dbus_get_number (job, "id"))) },
-    { _ ("group"), hw_cli_dbus_dup_text (job, "group") },
+    { _ ("job"), g_strdup (HW_CLI_NUMBER (info->id)) },
+    { _ ("group"), g_strdup (info->group) },
     { _ ("state"), dup_state (job) },
     { _ ("priority"),
-      get_priority (job) != 0 ? g_strdup_printf ("%d", get_priority (job)) : g_strdup ("") },
-    { _ ("attempts"), g_strdup (attempts > 0 ? HW_CLI_NUMBER (attempts) : "") },
-    { _ ("worker"), hw_cli_dbus_dup_text (job, "worker") },
-    { _ ("published"), dup_time (job, NULL) },
-    { _ ("started"), dup_time (job, "started-at") },
+      info->priority != 0 ? g_strdup_printf ("%d", info->priority) : g_strdup ("") },
+    { _ ("attempts"), g_strdup (info->attempts > 0 ? HW_CLI_NUMBER (info->attempts) : "") },
+    { _ ("worker"), g_strdup (info->worker) },
+    { _ ("published"), dup_time (job->published_ms) },
+    { _ ("started"), dup_time (info->started_ms) },
     { _ ("run time"), dup_run_time (job) },
-    { _ ("retry at"), is_held ? g_strdup ("") : dup_time (job, "retry-at") },
-    { _ ("finished"), dup_time (job, "finished-at") },
-    { _ ("topic"), unquote (dup_of_event (job, "topic")) },
-    { _ ("type"), unquote (dup_of_event (job, "type")) },
-    { _ ("principal"), unquote (dup_of_event (job, "principal")) },
-    { _ ("data"), dup_of_event (job, "data") },
-    { _ ("progress"), unquote (hw_cli_dbus_dup_text (job, "progress")) },
-    { g_str_equal (state, "done") ? _ ("last error") : _ ("reason"),
-      hw_cli_dbus_dup_text (job, "reason") },
-    { _ ("stack"), hw_cli_dbus_dup_text (job, "stack") },
-    { _ ("result"), g_variant_lookup (job, "result-expired", "b", &is_expired)
-                      ? g_strdup (_ ("(no longer kept)"))
-                      : unquote (hw_cli_dbus_dup_text (job, "result")) },
+    { _ ("retry at"), dup_time (is_held ? 0 : info->retry_ms) },
+    { _ ("finished"), dup_time (info->finished_ms) },
+    { _ ("topic"), unquote (job->topic) },
+    { _ ("type"), unquote (job->type) },
+    { _ ("principal"), unquote (job->principal) },
+    { _ ("data"), g_strndup (job->data.text, job->data.length) },
+    { _ ("progress"), unquote (hw_json_slice_of (info->progress)) },
+    { info->status == HW_STATUS_DONE ? _ ("last error") : _ ("reason"), g_strdup (info->reason) },
+    { _ ("stack"), g_strdup (info->stack) },
+    { _ ("result"), info->is_result_expired ? g_strdup (_ ("(no longer kept)"))
+                                            : unquote (hw_json_slice_of (info->result)) },
   };
 
   for (gsize i = 0; i < G_N_ELEMENTS (facts); i++)
@@ -231,9 +163,9 @@ remove_matches (char *text, const char *pattern)
  * usually the last line, without the exit status that `headway work` puts in front of the reason.
  * Node.js prints the error above its stack trace instead. */
 static char *
-dup_error (GVariant *job)
+dup_error (const HwCliJob *job)
 {
-  char *text = g_strchomp (hw_cli_dbus_dup_text (job, "reason"));
+  char *text = g_strchomp (g_strdup (job->info.reason));
   g_autofree char *reason =
     strchr (text, '\033') != NULL ? g_strchomp (remove_matches (text, "\033\\[[0-9;]*[mK]")) : text;
   g_auto (GStrv) lines = g_strsplit_set (reason, "\r\n", -1);
@@ -255,22 +187,25 @@ dup_error (GVariant *job)
 /* Returns: (transfer full) (nullable): what a command of `headway run` waits for before it starts.
  * Until the worker has seen and postponed the job, this comes from the `_meta` of its event. */
 static char *
-dup_hold (GVariant *job)
+dup_hold (const HwCliJob *job)
 {
-  g_autofree char *meta = dup_of_event (job, "_meta");
-  gint64 at_us = (gint64) hw_json_text_get_uint64 (meta, "at") * 1000;
-  g_autofree char *time = at_us > g_get_real_time () ? hw_cli_format_time (at_us) : NULL;
-  HwJsonSlice after;
+  HwJsonSlice at, after;
+  guint64 at_ms = 0;
+  g_autofree char *time = NULL;
 
-  if (!hw_cli_dbus_has_text (job, "group", HW_RUN_GROUP))
+  if (!hw_cli_job_is_command (job))
     return NULL;
-  if (g_variant_lookup (job, "postponed", "b", NULL))
-    return hw_cli_dbus_dup_text (job, "reason");
-  if (!hw_cli_dbus_has_text (job, "state", "waiting"))
+  if (job->info.is_postponed)
+    return g_strdup (job->info.reason);
+  if (job->info.status != HW_STATUS_WAITING)
     return NULL;
-  if (time != NULL)
-    return g_strdup_printf (_ ("waits until %s"), time);
-  if (!hw_json_slice_get_member (hw_json_slice_of (meta), "after", &after) || after.length < 3)
+  if (hw_json_slice_get_member (job->meta, "at", &at) && hw_json_slice_get_uint64 (at, &at_ms) &&
+      (gint64) at_ms * 1000 > g_get_real_time ())
+    {
+      time = hw_cli_format_time ((gint64) at_ms * 1000);
+      return g_strdup_printf (_ ("waits until %s"), time);
+    }
+  if (!hw_json_slice_get_member (job->meta, "after", &after) || after.length < 3)
     return NULL;
   /* `after` is a JSON array of ids. Show it without its brackets. */
   time = g_strndup (after.text + 1, after.length - 2);
@@ -279,24 +214,21 @@ dup_hold (GVariant *job)
 
 /* @running_time: (transfer full): is mentioned unless it is empty. */
 static char *
-dup_note (GVariant *job, char *running_time)
+dup_note (const HwCliJob *job, char *running_time)
 {
-  static const char *const keys[] = { "progress", "result", "worker" };
+  const char *const texts[] = { job->info.progress, job->info.result, job->info.worker };
+  gboolean is_command = hw_cli_job_is_command (job);
   g_autofree char *elapsed = running_time;
-  g_autofree char *group = hw_cli_dbus_dup_text (job, "group");
-  gint64 wait_us = get_time (job, "retry-at") - g_get_real_time ();
+  gint64 wait_us = job->info.retry_ms * 1000 - g_get_real_time ();
   g_autofree char *note = dup_hold (job);
-  const char *text;
 
   if (note != NULL)
     return g_steal_pointer (&note);
   /* For a command of `headway run`, only the progress is of interest, because its queue has just
    * one worker. That progress is an empty string except in the pause between two attempts. */
-  for (gsize i = 0;
-       note == NULL && i < (g_str_equal (group, HW_RUN_GROUP) ? 1 : G_N_ELEMENTS (keys)); i++)
-    if (g_variant_lookup (job, keys[i], "&s", &text) &&
-        !(g_str_equal (group, HW_RUN_GROUP) && g_str_equal (text, "\"\"")))
-      note = unquote (g_strdup (text));
+  for (gsize i = 0; note == NULL && i < (is_command ? 1 : G_N_ELEMENTS (texts)); i++)
+    if (*texts[i] != '\0' && !(is_command && g_str_equal (texts[i], "\"\"")))
+      note = unquote (hw_json_slice_of (texts[i]));
   if (note == NULL && wait_us > 0)
     {
       g_autofree char *error = dup_error (job);
@@ -323,49 +255,45 @@ add_priority (char *note, int priority)
 }
 
 static char *
-dup_outcome (GVariant *job)
+dup_outcome (const HwCliJob *job)
 {
   g_autofree char *state = dup_state (job);
-  const char *exit;
 
-  return g_variant_lookup (job, "exit", "&s", &exit) ? g_strdup_printf ("%s (%s)", state, exit)
-                                                     : g_steal_pointer (&state);
+  return job->exit != NULL ? g_strdup_printf ("%s (%s)", state, job->exit)
+                           : g_steal_pointer (&state);
 }
 
 /* Whether the note of a command says more than its outcome. */
 static gboolean
-is_remarkable (GVariant *job)
+is_remarkable (const HwCliJob *job)
 {
-  return !g_variant_lookup (job, "exit", "&s", NULL) &&
-         !hw_cli_dbus_has_text (job, "state", "done");
+  return job->exit == NULL && job->info.status != HW_STATUS_DONE;
 }
 
 /* Returns: (transfer full). */
 static char *
-dup_cell (GVariant *job, HwCliJobFact fact)
+dup_cell (const HwCliJob *job, HwCliJobFact fact)
 {
-  guint64 attempts = hw_cli_dbus_get_number (job, "attempts");
-
   switch (fact)
     {
     case HW_CLI_JOB_BUS:
-      return hw_cli_dbus_dup_text (job, "bus");
+      return g_strdup (job->bus != NULL ? job->bus : "");
     case HW_CLI_JOB_ID:
-      return g_strdup (HW_CLI_NUMBER (hw_cli_dbus_get_number (job, "id")));
+      return g_strdup (HW_CLI_NUMBER (job->info.id));
     case HW_CLI_JOB_GROUP:
-      return hw_cli_dbus_dup_text (job, "group");
+      return g_strdup (job->info.group);
     case HW_CLI_JOB_STATE:
       return dup_state (job);
     case HW_CLI_JOB_TRIES:
-      return g_strdup (attempts > 0 ? HW_CLI_NUMBER (attempts) : "-");
+      return g_strdup (job->info.attempts > 0 ? HW_CLI_NUMBER (job->info.attempts) : "-");
     case HW_CLI_JOB_AGE:
-      return get_time (job, NULL) > 0 ? dup_elapsed (get_time (job, NULL)) : g_strdup ("-");
+      return job->published_ms > 0 ? dup_elapsed (job->published_ms) : g_strdup ("-");
     case HW_CLI_JOB_TOPIC:
-      return unquote (dup_of_event (job, "topic"));
+      return unquote (job->topic);
     case HW_CLI_JOB_DATA:
-      return unquote (dup_of_event (job, "data"));
+      return unquote (job->data);
     case HW_CLI_JOB_NOTE:
-      return add_priority (dup_note (job, dup_running_time (job)), get_priority (job));
+      return add_priority (dup_note (job, dup_running_time (job)), job->info.priority);
     case HW_CLI_JOB_OUTCOME:
       return dup_outcome (job);
     case HW_CLI_JOB_RUN_TIME:
@@ -373,14 +301,16 @@ dup_cell (GVariant *job, HwCliJobFact fact)
     case HW_CLI_JOB_REMARK:
     default:
       return add_priority (is_remarkable (job) ? dup_note (job, g_strdup ("")) : g_strdup (""),
-                           get_priority (job));
+                           job->info.priority);
     }
 }
 
 char *
-hw_cli_job_dup_fact (GVariant *job, HwCliJobFact fact)
+hw_cli_job_dup_fact (const HwCliJob *job, HwCliJobFact fact)
 {
   g_autofree char *text = dup_cell (job, fact);
 
-  return hw_cli_neutralise (g_strdelimit (text, "\n\t", ' '), -1);
+  for (char *at = text; (at = strpbrk (at, "\n\t")) != NULL;)
+    *at = ' ';
+  return hw_cli_neutralise (text, -1);
 }

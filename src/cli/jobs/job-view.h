@@ -1,16 +1,15 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* Formats a job as JSON, as a list of details, or as the cells of a table. A job is an `a{sv}` of
- * headway_client_list_jobs(). */
+/* Formats a job as JSON, as a list of details, or as the cells of a table. */
 #pragma once
 
-#include "cli/cli.h"
+#include "cli/jobs/listed-job.h"
 
 G_BEGIN_DECLS
 
 /* Appends the object of `GET /bus/{bus}/jobs` as one line. */
-void hw_cli_job_append_json (GString *out, GVariant *job);
+void hw_cli_job_append_json (GString *out, const HwCliJob *job);
 /* Appends a labelled line for each property that @job has. */
-void hw_cli_job_append_details (GString *out, GVariant *job);
+void hw_cli_job_append_details (GString *out, const HwCliJob *job);
 
 typedef enum
 {
@@ -30,9 +29,7 @@ typedef enum
 } HwCliJobFact;
 
 /* Returns: (transfer full): one line without control characters, for a table. */
-char *hw_cli_job_dup_fact (GVariant *job, HwCliJobFact fact);
-/* Returns: when @job was published, in microseconds since 1970, or 0. */
-gint64 hw_cli_job_get_time (GVariant *job);
+char *hw_cli_job_dup_fact (const HwCliJob *job, HwCliJobFact fact);
 
 /* Appends the jobs of the `aa{sv}` @list to @jobs, which must have g_variant_unref() as its free
  * function. */

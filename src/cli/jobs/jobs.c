@@ -3,6 +3,7 @@
 #include "config.h"
 
 #include "base/operations.h"
+#include "base/trees.h"
 #include "cli/dbus.h"
 #include "cli/jobs/group.h"
 #include "cli/jobs/job-list.h"
@@ -145,6 +146,7 @@ check_options (HwCli *cli, gpointer user_data, GError **error)
   if (!options->is_list && options->all == is_narrowed (options))
     return hw_cli_refuse (
       error, _ ("expected either --all, or some of ID, --state, --topic and --principal"));
+  g_array_sort (options->ids, hw_id_compare);
   if (options->ids->len > 0)
     g_variant_dict_insert_value (&selector, "ids",
                                  hw_cli_ids_to_variant ((guint64 *) (gpointer) options->ids->data,

@@ -141,7 +141,7 @@ list (HwCli *cli, const char *bus, const Options *options)
 {
   HeadwayClient *client = hw_cli_get_client (cli);
   g_autoptr (GError) error = NULL;
-  g_auto (GStrv) buses = hw_cli_select_buses (client, bus, FALSE, &error);
+  g_auto (GStrv) buses = hw_cli_select_buses (client, bus, &error);
   g_autoptr (GArray) entries = g_array_new (FALSE, FALSE, sizeof (Entry));
   g_autoptr (GString) text = g_string_new (NULL);
   gboolean mentions_refused = FALSE;

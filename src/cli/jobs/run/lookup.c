@@ -68,11 +68,8 @@ hw_run_complete_job (HwRunQueue *queue, GVariant *listed)
 }
 
 void
-hw_run_append_details (HwCli *cli, const char *bus, GVariant *listed, GString *text)
+hw_run_append_details (HwRunQueue *queue, GVariant *listed, GString *text)
 {
-  g_autofree char *group = hw_cli_dbus_dup_text (listed, "group");
-  g_autoptr (HwRunQueue) queue =
-               g_str_equal (group, HW_RUN_GROUP) ? hw_run_queue_find (cli, bus) : NULL;
   g_autoptr (HwRunJob) job = queue != NULL ? hw_run_queue_load_listed (queue, listed) : NULL;
   g_auto (HwRunCommand) command = { 0 };
   g_autofree char *folder = NULL;
@@ -80,6 +77,6 @@ hw_run_append_details (HwCli *cli, const char *bus, GVariant *listed, GString *t
   if (job == NULL || !hw_run_record_read_command (job->record, &command, NULL))
     return;
   folder = hw_cli_neutralise (command.folder, -1);
-  g_string_append_printf (text, _ ("folder     %s\noutput     headway output %s %s\n"), folder, bus,
-                          HW_CLI_NUMBER (job->row.id));
+  g_string_append_printf (text, _ ("folder     %s\noutput     headway output %s %s\n"), folder,
+                          queue->name, HW_CLI_NUMBER (job->row.id));
 }

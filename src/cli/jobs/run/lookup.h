@@ -15,8 +15,8 @@ void hw_run_complete_words (HwCli *cli, char ***words);
  * after a failure `exit` (`s`), which is the exit status or the signal as text. */
 GVariant *hw_run_complete_job (HwRunQueue *queue, GVariant *listed);
 
-/* If @listed, a job of headway_client_list_jobs(), is a command, appends two lines to @text: its
- * working directory, and the command that shows its output. */
-void hw_run_append_details (HwCli *cli, const char *bus, GVariant *listed, GString *text);
+/* Appends two lines about the command @listed, a job of headway_client_list_jobs(), to @text: its
+ * working directory, and the command that shows its output. @queue: NULL appends nothing. */
+void hw_run_append_details (HwRunQueue *queue, GVariant *listed, GString *text);
 
 G_END_DECLS

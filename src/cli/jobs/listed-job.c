@@ -1,0 +1,96 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "cli/jobs/listed-job.h"
+
+#include "cli/jobs/run/queue.h"
+
+/* Ignores an entry of an unknown key or type, because headwayd may be newer. */
+static void
+set_member (HwCliJob *self, const char *key, GVariant *value)
+{
+  const HwField *field = hw_fields_find (hw_job_fields, key);
+  char type = *g_variant_get_type_string (value);
+
+  if (type == 's' && g_str_equal (key, "event"))
+    self->event = g_variant_get_string (value, NULL);
+  else if (type == 's' && g_str_equal (key, "exit"))
+    self->exit = g_variant_get_string (value, NULL);
+  else if (type == 'x' && g_str_equal (key, "duration-us"))
+    self->duration_us = g_variant_get_int64 (value);
+  else if (field != NULL && field->type == HW_FIELD_TIME && type == 'x')
+    hw_field_set_number (field, &self->info, (guint64) g_variant_get_int64 (value) / 1000);
+  else if (field != NULL && field->type < HW_FIELD_TIME)
+    hw_field_set (field, key, value, &self->info, NULL);
+}
+
+HwCliJob *
+hw_cli_job_new (GVariant *listed, const char *bus)
+{
+  HwCliJob *self = g_new (HwCliJob, 1);
+  gsize n = g_variant_n_children (listed);
+
+  *self = (HwCliJob){
+    .info = { .status = HW_STATUS_UNKNOWN,
+              .group = "",
+              .worker = "",
+              .reason = "",
+              .stack = "",
+              .progress = "",
+              .result = "" },
+    .bus = bus,
+    .event = "",
+    .listed = g_variant_ref (listed),
+    .values = g_ptr_array_new_full ((guint) n, (GDestroyNotify) g_variant_unref),
+  };
+  for (gsize i = 0; i < n; i++)
+    {
+      g_autoptr (GVariant) entry = g_variant_get_child_value (listed, i);
+      g_autoptr (GVariant) key = g_variant_get_child_value (entry, 0);
+      g_autoptr (GVariant) boxed = g_variant_get_child_value (entry, 1);
+
+      g_ptr_array_add (self->values, g_variant_get_variant (boxed));
+      set_member (self, g_variant_get_string (key, NULL), self->values->pdata[i]);
+    }
+  return self;
+}
+
+void
+hw_cli_job_free (HwCliJob *self)
+{
+  g_ptr_array_unref (self->values);
+  g_variant_unref (self->listed);
+  g_free (self);
+}
+
+void
+hw_cli_job_parse_event (HwCliJob *self)
+{
+  HwJsonSliceIter iter;
+  HwJsonSlice name, value;
+  guint64 time_ms;
+
+  self->topic = self->type = self->principal = self->data = self->meta = hw_json_slice_of ("");
+  if (!hw_json_slice_iter_init (&iter, hw_json_slice_of (self->event)))
+    return;
+  while (hw_json_slice_iter_next (&iter, &name, &value))
+    if (hw_json_slice_is (name, "\"topic\""))
+      self->topic = value;
+    else if (hw_json_slice_is (name, "\"type\""))
+      self->type = value;
+    else if (hw_json_slice_is (name, "\"principal\""))
+      self->principal = value;
+    else if (hw_json_slice_is (name, "\"data\""))
+      self->data = value;
+    else if (hw_json_slice_is (name, "\"_meta\""))
+      self->meta = value;
+  if (hw_json_slice_get_member (self->meta, "serverTimestamp", &value) &&
+      hw_json_slice_get_uint64 (value, &time_ms))
+    self->published_ms = (gint64) time_ms;
+}
+
+gboolean
+hw_cli_job_is_command (const HwCliJob *self)
+{
+  return g_str_equal (self->info.group, HW_RUN_GROUP);
+}

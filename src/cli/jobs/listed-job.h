@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "base/json-slice.h"
+#include "base/operations.h"
+#include "cli/cli.h"
+
+G_BEGIN_DECLS
+
+/**
+ * HwCliJob:
+ *
+ * A job of headway_client_list_jobs(), unpacked once, because a lookup in its dictionary costs more
+ * than printing the value. It belongs to the list that will print it. A text or a slice that the
+ * job lacks is empty, unless it is marked as nullable.
+ */
+typedef struct
+{
+  HwJobInfo info;    /* without its event */
+  const char *bus;   /* borrowed, outlives self; nullable: it is not shown */
+  const char *event; /* the envelope */
+
+  /* Members of the envelope, after hw_cli_job_parse_event(). */
+  HwJsonSlice topic, type, principal, data, meta;
+  gint64 published_ms; /* since 1970, or 0 */
+
+  /* Of a finished command of `headway run`; see hw_run_complete_job(). */
+  gint64 duration_us;
+  const char *exit; /* nullable */
+
+  GVariant *listed;  /* owned: the dictionary */
+  GPtrArray *values; /* owned: the variants that the texts point into */
+} HwCliJob;
+
+/* @listed: an `a{sv}`. */
+HwCliJob *hw_cli_job_new (GVariant *listed, const char *bus);
+void hw_cli_job_free (HwCliJob *self);
+
+/* A separate step, because JSON output takes the envelope as it is. */
+void hw_cli_job_parse_event (HwCliJob *self);
+/* Whether the job is a command of `headway run`. */
+gboolean hw_cli_job_is_command (const HwCliJob *self);
+
+G_END_DECLS
