@@ -132,7 +132,7 @@ back_up_over_http (HwLink *link, int fd, GCancellable *cancellable, GError **err
 /**
  * headway_client_backup:
  * @self: a client
- * @fd: an empty regular file that is open for writing
+ * @fd: an empty regular file that is open for writing; over HTTP, it can also be a pipe or a socket
  * @cancellable: (nullable): a cancellable
  * @error: return location for an error
  *

@@ -270,6 +270,16 @@ class HistoryTest(ClusterCase):
         self.assertEqual((ids + [event["id"] for event in page["events"]], page["more"]), (list(range(1, 81)), False))
 
 
+class BackupTest(ClusterCase):
+    def test_a_backup_names_the_cluster_buses_that_it_leaves_out(self) -> None:
+        a = self.machine("a")
+        a.shell("headway create local --storage=durable")
+        self.assertEqual(a.shell(f"headway backup {a.folder}/first 2>&1"), "")
+        a.join().shell("headway create other --storage=cluster")
+        for target in f"{a.folder}/second 2>&1", f"- 2>&1 >{a.folder}/third":
+            self.assertRegex(a.shell(f"headway backup {target}"), r"\A.*leaves out these cluster buses.*: jobs, other\n\Z")
+
+
 class UnsupportedTest(ClusterCase):
     def test_expiring_values_are_refused(self) -> None:
         a = self.machine("a").join()
