@@ -25,10 +25,12 @@ static const char session_settings[] =
   "SET plan_cache_mode = force_generic_plan;"
   "SET client_connection_check_interval = 1000;"
   "SET tcp_keepalives_idle = 30; SET tcp_keepalives_interval = 5; SET tcp_user_timeout = 30000;"
-  "SET headway.news = ''; SET headway.leads = on; SET headway.waits = on;"
-  "SET headway.cursors = '';"
-  "SELECT CASE WHEN current_setting ('server_encoding') <> 'UTF8' THEN"
-  " 'the database does not have the encoding UTF8; name another one in the setting cluster' END";
+  "SET headway.news = ''; SET headway.cursors = '';"
+  "SET headway.protocol = " G_STRINGIFY (
+    HW_PROTOCOL) ";"
+                 "SELECT CASE WHEN current_setting ('server_encoding') <> 'UTF8' THEN"
+                 " 'the database does not have the encoding UTF8; name another one in the setting "
+                 "cluster' END";
 
 static const char one_copy[] = "SET synchronous_commit = local; SET headway.copies = 1";
 
@@ -46,8 +48,9 @@ static const char two_copies[] =
 void
 hw_cluster_settings_copy (HwClusterSettings *to, const HwClusterSettings *from)
 {
-  *to = (HwClusterSettings){ g_strdup (from->address), g_strdup (from->password_file), from->copies,
-                             from->is_heartbeat, from->may_migrate };
+  *to = *from;
+  to->address = g_strdup (from->address);
+  to->password_file = g_strdup (from->password_file);
 }
 
 void
@@ -270,7 +273,8 @@ set_up (HwSession *session, const HwClusterSettings *settings, GError **error)
 
   if (!run_checked (session, session_settings, error) ||
       !run_checked (session, session->copies == 1 ? one_copy : two_copies, error) ||
-      !hw_migration_run (session, settings->may_migrate && !settings->is_heartbeat, error) ||
+      !hw_migration_run (session, settings->may_create && !settings->is_heartbeat,
+                         settings->may_migrate, error) ||
       (!settings->is_heartbeat && !run_checked (session, "LISTEN headway", error)))
     return FALSE;
   session->timeline = ask_timeline (session);

@@ -12,6 +12,7 @@ typedef struct
   char *password_file; /* owned */
   guint copies;
   gboolean is_heartbeat; /* so the connection needs no notifications */
+  gboolean may_create;   /* see hw_migration_run() */
   gboolean may_migrate;
 } HwClusterSettings;
 

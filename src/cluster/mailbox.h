@@ -26,8 +26,7 @@ typedef enum
 #define HW_MAIL_CALENDAR_TYPE "(" HW_CALLER_TYPE HW_CALENDAR_BATCH_TYPE ")"
 
 /* A request that changes a selection of jobs carries its mark (see HwForwarder) as the text `END_ID
- * LAST_ROW SNAPSHOT`. The text takes the place of the connection, where a leader of version 0.3
- * ignores it. */
+ * LAST_ROW SNAPSHOT`. The text takes the place of the connection. */
 #define HW_MAIL_MARK_FORMAT "%" G_GUINT64_FORMAT " %" G_GUINT64_FORMAT " "
 
 /* A message between two sessions. All members are owned. */

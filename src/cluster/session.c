@@ -7,7 +7,7 @@
 
 #define STATE_NO_PRIVILEGE "42501"
 #define STATE_LOCKED       "55P03"
-#define STATE_IN_USE       "HW004" /* schema.sql raises it */
+#define STATE_RAISED       "P0001"
 
 void
 hw_session_free (HwSession *self)
@@ -46,8 +46,8 @@ hw_session_ask (HwSession *self, const char *sql, GError **error)
 
   if (PQresultStatus (result) == PGRES_COMMAND_OK || PQresultStatus (result) == PGRES_TUPLES_OK)
     return g_strdup (PQntuples (result) > 0 ? PQgetvalue (result, 0, 0) : "");
-  if (g_strcmp0 (state, STATE_IN_USE) == 0)
-    g_set_error_literal (error, HW_ERROR, HW_ERROR_BUSY, message);
+  if (g_strcmp0 (state, STATE_RAISED) == 0)
+    hw_cluster_fail (error, message, NULL);
   else if (g_strcmp0 (state, STATE_LOCKED) == 0)
     hw_cluster_fail (error, "the schema headway is locked, for example by its migration", NULL);
   else if (g_strcmp0 (state, STATE_NO_PRIVILEGE) == 0)

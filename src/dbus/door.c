@@ -715,6 +715,8 @@ hw_dbus_call_reject_path (HwDBusCall *self)
   g_autofree char *group = hw_dbus_path_find_group (path);
   g_autofree char *name = group != NULL ? hw_dbus_path_find_bus (path) : hw_dbus_path_to_bus (path);
   g_autofree char *escaped = suggest_path (path);
+  const GError *unknown =
+    name != NULL ? hw_engine_get_schema_error (self->door->engine, name) : NULL;
 
   if (name != NULL)
     hw_engine_seek (self->door->engine, name);
@@ -724,6 +726,8 @@ hw_dbus_call_reject_path (HwDBusCall *self)
   /* A worker exits when its bus is gone, but waits for a headwayd that restarts. */
   else if (group != NULL && self->door->is_shut_down)
     hw_dbus_call_refuse (self, HW_ERROR_UNAVAILABLE, "headwayd is stopping");
+  else if (unknown != NULL)
+    hw_dbus_call_refuse (self, HW_ERROR_UNAVAILABLE, "%s", unknown->message);
   /* Both an unescaped "job_20" and an escaped "job " have such a path. */
   else if (escaped != NULL && name != NULL && g_utf8_validate (name, -1, NULL))
     hw_dbus_call_refuse (self, HW_ERROR_NO_SUCH_BUS,

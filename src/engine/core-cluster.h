@@ -11,6 +11,7 @@ typedef struct
 {
   const HwRouter *router; /* NULL before hw_cluster_start(), and in a build without PostgreSQL */
   gpointer router_data;   /* borrowed */
+  GError *refusal; /* owned, nullable: why this machine cannot use the schema that it has found */
 } HwEngineCluster;
 
 G_END_DECLS

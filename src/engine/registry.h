@@ -15,6 +15,9 @@ HwBus *hw_engine_lookup (HwEngine *self, const HwCaller *caller, const char *nam
 /* Notes that a client has asked for the missing bus @name. With the setting cluster, the store
  * soon joins that bus if the cluster has it. */
 void hw_engine_seek (HwEngine *self, const char *name);
+/* Returns: (transfer none) (nullable): the error to answer in place of NO_SUCH_BUS, if the cluster
+ * may have the bus @name in a schema that this machine cannot use. */
+const GError *hw_engine_get_schema_error (HwEngine *self, const char *name);
 
 /**
  * hw_engine_await:

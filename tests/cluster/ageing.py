@@ -24,8 +24,5 @@ def skip(sql: Sql, seconds: int, condition: str = "true") -> None:
 
 
 def skip_pause(sql: Sql, seconds: int) -> None:
-    """The migration and the last look() of a machine before 0.10 are so much longer ago."""
-    sql(
-        f"""UPDATE headway.expiry SET paused_until = paused_until - interval '{seconds} s';
-            UPDATE headway.older_look SET looked = looked - interval '{seconds} s'"""
-    )
+    """The migration is so much longer ago."""
+    sql(f"UPDATE headway.expiry SET paused_until = paused_until - interval '{seconds} s'")

@@ -19,8 +19,6 @@ from cluster_harness import Client, ClusterCase, Machine, Stream, diagnose, wait
 EVENT = re.compile(rb'^data: (\{"id":(\d+),.*"data":"([^"]*)".*)$', re.MULTILINE)
 OURS = "FROM pg_stat_activity WHERE application_name = 'headwayd'"
 NEWEST_SESSION = f"SELECT pid {OURS} ORDER BY backend_start DESC LIMIT 1"
-# With so many waiting publishers, headwayd sends an append ahead (decision 118).
-CROWD = 70
 
 
 class Load:
@@ -96,7 +94,7 @@ class LoadCase(ClusterCase):
 class LostAnswerCase(ClusterCase):
     @contextlib.contextmanager
     def lose_answer(self, machine: Machine) -> Iterator[Future[Any]]:
-        """Yields a publish whose short append is committed, but has lost its answer. @machine is stopped until it gets SIGCONT."""
+        """Yields a publish whose append is committed, but has lost its answer. @machine is stopped until it gets SIGCONT."""
         self.servers.second.signal_all(signal.SIGSTOP)
         self.addCleanup(self.servers.second.signal_all, signal.SIGCONT)
         self.addCleanup(machine.daemon.process.send_signal, signal.SIGCONT)

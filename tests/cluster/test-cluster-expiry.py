@@ -7,7 +7,7 @@ import re
 from pathlib import Path
 from typing import Any
 
-from cluster_harness import HERE, SCRIPT, Machine, diagnose, main, tell, wait_until
+from cluster_harness import Machine, diagnose, main, tell, wait_until
 from leader_case import DAY_MS, JobsCase
 
 HOUR = 3600
@@ -31,24 +31,23 @@ class UnusedCase(JobsCase):
             status, answer = machine.request("PUT", f"/bus/{name}", body)
             self.assertIn(status, (200, 201), answer)
 
-    def look(self, call: str = LOOK) -> None:
-        while "more" in self.sql(f"{LOCK} SELECT kind FROM {call}"):
+    def look(self) -> None:
+        while "more" in self.sql(f"{LOCK} SELECT kind FROM {LOOK}"):
             pass
 
-    def advance(self, seconds: int, call: str = LOOK, has_outage: bool = False) -> None:
+    def advance(self, seconds: int, has_outage: bool = False) -> None:
         """Lets time pass, in which the machines call look() unless there is an outage."""
-        self.look(call)
+        self.look()
         span = f"interval '{seconds} s'"
         self.sql(
             f"""{LOCK} UPDATE headway.bus SET era = era - 8 * {seconds}, touched = touched - {span},
                   last_used = last_used - {span}, alarm = alarm - {span},
                   first_time = greatest(first_time - {seconds}000000, 0);
                 UPDATE headway.commit SET time = time - {seconds}000000;
-                UPDATE headway.older_look SET looked = looked - {span};
                 UPDATE headway.expiry SET paused_until = paused_until - {span},
                   looked = looked - {span} * {int(has_outage)}"""
         )
-        self.look(call)
+        self.look()
 
     def let_report(self, machine: Machine) -> None:
         """Returns once the database has all earlier uses of the machine. A new local bus makes a
@@ -277,18 +276,6 @@ class ExpiryTest(UnusedCase):
         self.advance(DAY + HOUR)
         self.assertEqual(self.list_open(), set())
 
-    def test_an_older_machine_keeps_all_buses(self) -> None:
-        a = self.machine("a").join(expireSeconds=DAY)
-        self.create(a, "brief", expireSeconds=1)
-        a.stop()
-        self.advance(2 * DAY, "headway.look()")
-        self.advance(500)
-        self.assertEqual(self.list_open(), {"jobs", "brief"})
-        self.advance(101)
-        self.assertEqual(self.list_open(), {"jobs"})
-        self.advance(DAY + HOUR)
-        self.assertEqual(self.list_open(), set())
-
     def test_a_publish_brings_an_expired_or_closed_bus_back_with_its_options(self) -> None:
         options = {"expireSeconds": DAY, "maxSubscribers": 7}
         a, b = self.machine("a").join(**options), self.machine("b")
@@ -323,18 +310,6 @@ class ExpiryTest(UnusedCase):
             self.wait_until_gone(a)
         self.advance(61)
         self.assertEqual(self.sql("SELECT count(*) FROM headway.bus WHERE name = 'jobs'"), "1")
-
-    def test_the_option_takes_effect_after_the_migration(self) -> None:
-        self.run_file(HERE / "schema-10.sql")
-        a = self.machine("a", self.add_user("expirer")).join(expireSeconds=DAY)
-        a.stop()
-        self.assertEqual(self.run_file(SCRIPT).stderr, b"")
-        a.start()
-        self.settle(a)
-        self.advance(DAY - 61)
-        self.assertIn("jobs", self.list_open())
-        self.advance(2 * HOUR)
-        self.wait_until_gone(a)
 
 
 if __name__ == "__main__":

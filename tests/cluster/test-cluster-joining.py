@@ -227,7 +227,7 @@ class JoiningTest(ClusterCase):
         a.shell("headway close jobs")
         wait_until(
             lambda: self.sql(
-                "UPDATE headway.bus SET touched = now() - interval '1 h'; SELECT FROM headway.look(); "
+                "UPDATE headway.bus SET touched = now() - interval '1 h'; SELECT FROM headway.look(false, ''); "
                 "SELECT count(*), bool_and(is_swept) FROM headway.bus"
             )
             == "1|t",

@@ -27,9 +27,8 @@ from cluster_harness import (
     start_thread,
     wait_until,
 )
-from releases import has_release, running_release
 from servers import AS_OWNER, HOST, PROGRAMS, Server, run
-from support import IS_LONG, find_program, long, needs
+from support import find_program, long, needs
 
 HERE = Path(__file__).resolve().parent
 OURS = "FROM pg_stat_activity WHERE application_name = 'headwayd'"
@@ -288,8 +287,8 @@ class UpgradeTest(SetupCase):
     def test_schema_5_is_migrated_once(self) -> None:
         self.load_fixture()
         self.assert_has_the_fixture(self.machine("a"))
-        # Machines of the first release insist on version 5.
-        self.assertEqual(self.sql("SELECT headway.version(), * FROM headway.revision"), "5|11|10")
+        # Machines of the previous release insist on version 5.
+        self.assertEqual(self.sql("SELECT headway.version(), * FROM headway.revision"), "5|12|11")
         functions = self.sql(FUNCTIONS)
         self.machine("b").join()
         self.assertEqual(self.sql(FUNCTIONS), functions)
@@ -297,38 +296,6 @@ class UpgradeTest(SetupCase):
     def test_revision_6_opens(self) -> None:
         self.load_fixture("schema-6.sql")
         self.assert_has_the_fixture(self.machine("a"))
-
-    def test_a_user_who_cannot_migrate_goes_on_until_the_administrator_does(self) -> None:
-        self.load_fixture()
-        address = self.add_user("clerk")
-        a, b = self.machine("a", address), self.single("b", address)
-        self.assert_has_the_fixture(a)
-        self.assertIn("run schema.sql", a.daemon.errors())
-        self.assertIn("run schema.sql", self.refusal(b))
-        self.assertEqual(self.run_file(SCRIPT).stderr, b"")
-        b.join()
-        self.assertEqual(a.post({})["lastId"], 6)
-        b.wait_for(6)
-
-    def test_only_jobs_need_the_newest_schema(self) -> None:
-        self.load_fixture("schema-6.sql")
-        a = self.single("a", self.add_user("cashier"))
-        self.assert_has_the_fixture(a)
-        self.assertEqual(a.shell("headway scheduled jobs; headway group list jobs --json"), "[]\n")
-        a.shell("headway group create local g")
-        for command in (
-            "group create jobs g",
-            "set jobs --when-full=refuse",
-            "pub jobs t 1 --in=1h",
-            "set local --storage=cluster",
-            "create new --queue --storage=cluster",
-        ):
-            self.assertIn("run schema.sql", a.shell(f"headway {command}", 1), command)
-        self.assertEqual(self.run_file(SCRIPT).stderr, b"")
-        if not IS_LONG:
-            a.stop()
-            a.start()
-        wait_until(lambda: a.ask("PUT", "/groups/g", {})[0] == 201, "the new schema", 40)
 
     def test_a_failed_migration_changes_nothing(self) -> None:
         self.load_fixture()
@@ -355,62 +322,17 @@ class UpgradeTest(SetupCase):
         self.machine("a").join().stop()
         self.assertEqual(self.sql(FUNCTIONS), functions)
         self.sql("CREATE OR REPLACE FUNCTION headway.version() RETURNS int RETURN 6")
+        self.machine("c").join().stop()
+        self.sql("CREATE OR REPLACE FUNCTION headway.version() RETURNS int RETURN 7")
         before = self.sql(f"SELECT ({FUNCTIONS}), xmin FROM headway.bus")
-        self.assertIn("version 6, from a newer Headway", self.refusal(self.machine("b")))
-        self.assertIn(b"has version 6", self.run_file(SCRIPT).stderr)
+        self.assertIn("version 7, from a newer Headway", self.refusal(self.machine("b")))
+        self.assertIn(b"has version 7", self.run_file(SCRIPT).stderr)
         self.assertEqual(self.sql(f"SELECT ({FUNCTIONS}), xmin FROM headway.bus"), before)
 
     def test_machines_that_start_together_create_one_schema(self) -> None:
         with ThreadPoolExecutor() as pool:
             machines = list(pool.map(Machine.join, [self.machine(name) for name in "abc"]))
         self.assertEqual([machine.post({})["lastId"] for machine in machines], [1, 2, 3])
-
-    def test_the_append_of_an_earlier_version_still_notifies(self) -> None:
-        """Such a machine sends only this call. The test repeats the first event through it."""
-        a = self.machine("a").join()
-        a.post({})
-        self.sql(
-            """SELECT count(*) FROM headway.bus b, headway.commit c, headway.append('jobs', epochs[1], 1, 'old', 1, 1,
-                    ARRAY[1, 1, time, checksum, bytes, length(envelopes)], envelopes, facts, '{}', 1, 'open', 'open')"""
-        )
-        wait_until(lambda: a.call("GET")["lastEventId"] == 2, "the notification", NOTIFIED_SECONDS)
-
-    if has_release("0.2.0"):
-
-        def assert_the_old_machine_keeps_off_jobs(self, new: Machine, old: Machine) -> None:
-            for machine in new, old:
-                machine.shell("headway create work --storage=cluster")
-            new.shell("headway group create work g")
-            old.shell("headway pub work t 1")
-            self.assertEqual(new.shell("headway work work g --until-empty -- cat"), "1\n")
-            self.assertIn("needs Headway 0.3", old.shell("headway set work --keep-seconds=60", 1))
-            new.shell(
-                "headway set work --when-full=refuse; headway create queue --queue --storage=cluster"
-            )
-            self.assertEqual(
-                old.request("POST", "/bus/work/events", {"topic": "t", "data": 2})[0], 503
-            )
-            self.assertIn(
-                "needs Headway 0.3", old.shell("headway create queue --storage=cluster", 1)
-            )
-            self.assertEqual(self.sql("SELECT last FROM headway.bus WHERE name = 'work'"), "1")
-
-        def test_machines_are_upgraded_one_at_a_time(self) -> None:
-            with running_release("0.2.0"):
-                a, b = self.pair()
-            for upgraded in a, b:
-                upgraded.stop()
-                upgraded.start()
-                if upgraded is a:
-                    self.assert_the_old_machine_keeps_off_jobs(a, b)
-                for here, there in (a, b), (a, b), (b, a), (b, a):
-                    last = here.post({})["lastId"]
-                    wait_until(
-                        lambda: there.call("GET")["lastEventId"] == last,
-                        "the notification",
-                        NOTIFIED_SECONDS,
-                    )
-            self.assertEqual((a.replay(), b.replay()), (list(range(1, 9)),) * 2)
 
 
 @long

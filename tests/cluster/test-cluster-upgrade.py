@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """The databases of 0.3.0 and later open whole, and their jobs and their inboxes go on.
 
-With HEADWAY_LONG in the environment, those releases also run beside this one.
+With HEADWAY_LONG in the environment, the previous release also runs beside this one.
 """
 
+import contextlib
 import itertools
 import re
 import threading
@@ -20,7 +21,7 @@ from support import long, needs
 
 @long(also_small=True)
 class Checks(ReleaseChecks):
-    """For a JobsCase with the members `release` and `fixture`."""
+    """For a JobsCase with the member `fixture`."""
 
     buses = "states", "topics", "timed", "inbox"
 
@@ -59,11 +60,27 @@ class Checks(ReleaseChecks):
             expected,
         )
 
-    def check_advancing_through(self, new):
-        """The leader is a machine of the release."""
-        status, answer = new.request("POST", "/bus/timed/scheduled/advance", {"key": "k"})
-        self.assertEqual((status, answer["code"]), (501, "not_supported"))
-        self.assertRegex(answer["error"], "the leader .* upgrade")
+    def assert_refused(self, machine, cause):
+        """Without the setting storage=cluster, each of these could also make a local bus."""
+        for method, path, body in (
+            ("POST", "/bus/inbox/events", {"topic": "t", "data": 1}),
+            ("PUT", "/bus/new", {"storage": "durable"}),
+            ("GET", "/bus/inbox", None),
+            ("GET", "/bus/inbox/groups", None),
+        ):
+            status, answer = machine.request(method, path, body)
+            self.assertEqual(status, 503, (path, answer))
+            self.assertRegex(answer["error"], cause)
+        self.assertRegex(machine.shell("headway info inbox", 1), cause)
+        self.assertEqual(machine.request("GET", "/bus")[1], [])
+        self.assertEqual(machine.request("PUT", "/bus/own", {"storage": "local"})[0], 201)
+
+    def assert_recovers(self, machine):
+        self.daemon = machine.daemon
+        wait_until(lambda: machine.request("GET", "/bus/inbox")[0] == 200, "the bus")
+        self.assertEqual(self.call("GET", "inbox")["storage"], "cluster")
+        self.assertEqual(machine.request("GET", "/bus/missing")[0], 404)
+        self.assert_migrated()
 
     def test_everything_loads_and_goes_on(self):
         self.join(self.machine("a"))
@@ -106,73 +123,17 @@ class Checks(ReleaseChecks):
         )
         self.assertNotRegex(machine.daemon.errors(), "WARNING|HINT")
 
-    @long
-    @needs("release:0.7.0")
-    def test_a_machine_of_that_release_goes_on_beside_a_new_one(self):
-        with running_release(self.release):
-            old = self.machine("old")
-        self.join(old)
-        self.join(new := self.machine("new"))
-        # The migration can make the old machine reconnect, and so give up its buses.
-        new.stop()
-        self.join(old)
-        wait_until(lambda: self.call("GET", "timed").get("leader") == "old", "the old leader")
-        new.start()
-        self.join(new)
-        self.check_advancing_through(new)
-        self.assert_migrated()
-        self.assert_remaining_jobs("states/groups/late", [13])
-        # It connects to the migrated schema too, and then sends its requests to the new leader.
-        old.stop()
-        wait_until(lambda: self.call("GET", "topics").get("leader") == "new", "the new leader")
-        with running_release(self.release):
-            old.start()
-        self.join(old)
-        self.assert_remaining_jobs("topics/groups/g", [7, 8, 11, 12, 13, 14, 15])
-        self.sql("SELECT headway.publish('topics', 't', '1')")
-        wait_until(lambda: self.call("GET", "topics")["lastEventId"] == 16, "the event from SQL")
-        self.assert_migrated()
-
 
 class UpgradeTest(Checks, JobsCase):
-    release, fixture = "0.3.0", "schema-7"
-
-    def test_a_user_who_cannot_migrate_keeps_its_jobs(self):
-        machine = self.machine("a", self.add_user("typist"))
-        application = self.open_session()
-        application("BEGIN; SELECT FROM headway.inbox")
-        self.join(machine)
-        application("COMMIT")
-        self.assertNotIn("given way", machine.daemon.errors())
-        self.assert_jobs_go_on()
-        self.assertEqual(self.sql("SELECT * FROM headway.revision"), "7|2")
-        self.assertEqual(self.run_file(SCRIPT).stderr, b"")
-        self.sql("SELECT headway.publish('inbox', 'third', '3')")
-        wait_until(lambda: self.call("GET", "inbox")["lastEventId"] == 3, "the row")
-
-    def test_the_migration_gives_way_to_an_open_transaction(self):
-        application = self.open_session()
-        application("BEGIN; SELECT headway.publish('inbox', 'third', '3')")
-        machine = self.machine("a")
-        wait_until(
-            lambda: machine.request("PUT", "/bus/inbox", {"storage": "cluster"})[0] < 300, "the bus"
-        )
-        self.assertIn("given way", machine.daemon.errors())
-        self.assertEqual(self.sql("SELECT * FROM headway.revision"), "7|2")
-        application("COMMIT")
-        machine.stop()
-        machine.start()
-        wait_until(lambda: self.sql("SELECT tables FROM headway.revision") != "7", "the migration")
-        self.assert_migrated()
+    fixture = "schema-7"
 
     def test_attempts_to_connect_do_not_pile_up_behind_a_migration(self):
         self.open_session()("BEGIN; SELECT pg_advisory_xact_lock(hashtext('headway schema'))")
         machine = self.machine("a")
         for _ in range(2):
-            self.assertIn(
-                "is locked",
-                machine.request("PUT", "/bus/inbox", {"storage": "cluster"})[1]["error"],
-            )
+            status, answer = machine.request("PUT", "/bus/inbox", {})
+            self.assertEqual(status, 503)
+            self.assertIn("migration", answer["error"])
         wait_until(
             lambda: self.sql(
                 "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'headwayd'"
@@ -183,7 +144,7 @@ class UpgradeTest(Checks, JobsCase):
 
 
 class Upgrade04Test(Checks, JobsCase):
-    release, fixture = "0.4.0", "schema-8"
+    fixture = "schema-8"
 
     def test_jobs_that_share_a_row_go_on(self):
         self.join(self.machine("a"), ["bundled"])
@@ -192,7 +153,7 @@ class Upgrade04Test(Checks, JobsCase):
 
 
 class Upgrade05Test(Upgrade04Test):
-    release, fixture = "0.5.0", "schema-9"
+    fixture = "schema-9"
     buses = *Checks.buses, "urgent", "calendar"
 
     def assert_inbox_has_priorities(self):
@@ -205,28 +166,10 @@ class Upgrade05Test(Upgrade04Test):
         self.assert_priorities_hold()
         self.assert_inbox_has_priorities()
 
-    @long
-    @needs("release:0.7.0")
-    def test_that_release_leads_again_after_a_new_one(self):
-        new = self.machine("new")
-        self.join(new)
-        self.assert_migrated()
-        new.stop()
-        with running_release(self.release):
-            self.join(self.machine("old"), [*self.buses, "ranked"])
-        self.assert_same_answers()
-        self.assert_priorities_hold()
-        self.assert_inbox_has_priorities()
-
 
 class Upgrade06Test(Upgrade05Test):
-    release, fixture = "0.6.0", "schema-10"
+    fixture = "schema-10"
     buses = *Upgrade05Test.buses, "talks"
-
-    def check_advancing_through(self, new):
-        answer = new.request("POST", "/bus/timed/scheduled/advance", {"key": "once"})
-        self.assertEqual(answer, (200, {"count": 1}))
-        wait_until(lambda: self.find_ids("timed", "once") == [3], "the advanced event")
 
     def find_ids(self, bus, pattern):
         return [each["id"] for each in self.call("GET", f"{bus}/log?topic={pattern}")["events"]]
@@ -242,16 +185,6 @@ class Upgrade06Test(Upgrade05Test):
         self.join(self.machine("a"), ["talks"])
         self.assertEqual(self.read_beginning("talks"), (3, False))
 
-    @long
-    @needs("release:0.7.0")
-    def test_that_release_finds_new_rows_by_topic(self):
-        self.join(self.machine("new"), ["talks"])
-        for topic in "chat.3.word", "other":
-            self.call("POST", "talks/events", {"topic": topic, "data": 1})
-        with running_release(self.release):
-            self.join(self.machine("old"), ["talks"])
-        self.assertEqual(self.find_ids("talks", "chat.3.*"), [9, 29, 43])
-
 
 class Checks07:
     """For the databases of 0.7.0 and later, whether or not they need a migration."""
@@ -264,7 +197,7 @@ class Checks07:
 
 
 class Upgrade07Test(Checks07, Upgrade06Test):
-    release, fixture = "0.7.0", "schema-10-0.7.0"
+    fixture = "schema-10-0.7.0"
 
     def read_functions(self):
         return self.sql(
@@ -277,18 +210,11 @@ class Upgrade07Test(Checks07, Upgrade06Test):
         application = self.open_session()
         application("BEGIN; SELECT headway.publish('inbox', 'third', '3')")
         machine = self.machine("a")
-        wait_until(
-            lambda: machine.request("PUT", "/bus/inbox", {"storage": "cluster"})[0] < 300, "the bus"
-        )
-        self.assertIn("given way", machine.daemon.errors())
+        self.assert_refused(machine, "open transactions|migration")
         self.assertEqual(self.sql("SELECT tables FROM headway.revision"), "10")
         self.assertEqual(application("SELECT headway.publish('inbox', 'fourth', '4'); COMMIT"), "")
-        self.join(machine, ["inbox"])
+        self.assert_recovers(machine)
         wait_until(lambda: self.call("GET", "inbox")["lastEventId"] == 4, "the rows")
-        machine.stop()
-        machine.start()
-        wait_until(lambda: self.sql("SELECT tables FROM headway.revision") != "10", "the migration")
-        self.assert_migrated()
         migrated = self.read_functions()
         machine.stop()
         self.sql("DROP SCHEMA headway CASCADE")
@@ -296,38 +222,22 @@ class Upgrade07Test(Checks07, Upgrade06Test):
         self.assertEqual(migrated, self.read_functions())
         self.assertNotEqual(migrated, old)
 
-    def test_a_machine_that_has_only_looked_up_buses_migrates_when_it_joins(self):
-        old, machine = self.read_functions(), self.machine("a")
-        machine.request("GET", "/bus/missing/log?after=1@1a2b3c4d")
-        wait_until(lambda: "out of date" in machine.daemon.errors(), "the connection")
-        self.assertEqual(self.read_functions(), old)
-        self.join(machine, ["inbox"])
+    def test_a_machine_that_only_looks_up_buses_migrates(self):
+        machine = self.machine("a")
+        wait_until(lambda: machine.request("GET", "/bus/missing")[0] == 404, "the lookup")
+        wait_until(lambda: self.sql("SELECT tables FROM headway.revision") != "10", "the migration")
         self.assert_migrated()
 
-    def test_a_user_who_cannot_replace_the_functions_is_told_and_goes_on(self):
-        old = self.read_functions()
-        name = f"clerk{self.release.replace('.', '')}"
-        self.join(machine := self.machine("a", self.add_user(name)))
-        self.assert_jobs_go_on()
-        wait_until(lambda: self.call("GET", "inbox")["lastEventId"] == 2, "the rows")
-        self.assertEqual(self.read_functions(), old)
-        self.assertIn("out of date", machine.daemon.errors())
-
-
-@long
-@needs("release:0.8.0")
-class Upgrade08Test(Upgrade07Test):
-    """0.8.0 stores the same as 0.7.0, so it begins with the database of that release."""
-
-    release = "0.8.0"
-
-
-@long
-@needs("release:0.9.0")
-class Upgrade09Test(Upgrade08Test):
-    """0.9.0 also stores the same as 0.7.0."""
-
-    release = "0.9.0"
+    def test_a_live_session_on_this_schema_holds_up_the_migration(self):
+        session = self.open_session()
+        session("SELECT FROM headway.begin_session('old', 'old', NULL)")
+        session("UPDATE headway.session SET expires = 'infinity' WHERE id = 'old'")
+        machine = self.machine("a")
+        self.assert_refused(machine, "older than Headway 0.10; stop")
+        self.assertIn(b"older than Headway 0.10", self.run_file(SCRIPT).stderr)
+        self.assertEqual(self.sql("SELECT tables FROM headway.revision"), "10")
+        session("SELECT pg_advisory_unlock_all()")
+        self.assert_recovers(machine)
 
 
 class Upgrade010Test(Checks07, Upgrade06Test):
@@ -335,6 +245,39 @@ class Upgrade010Test(Checks07, Upgrade06Test):
 
     def list_expired(self):
         return self.sql("SELECT name FROM headway.bus WHERE has_expired ORDER BY name").split()
+
+    def test_a_user_who_cannot_migrate_is_refused_until_the_owner_does(self):
+        address = self.add_user("clerk")
+        self.sql("GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA headway TO clerk")
+        self.sql("REVOKE EXECUTE ON ALL FUNCTIONS IN SCHEMA headway FROM PUBLIC")
+        self.sql("ALTER DEFAULT PRIVILEGES REVOKE EXECUTE ON FUNCTIONS FROM PUBLIC")
+        self.addCleanup(self.sql, "ALTER DEFAULT PRIVILEGES GRANT EXECUTE ON FUNCTIONS TO PUBLIC")
+        machine = self.machine("a", address)
+        self.assert_refused(machine, "run schema.sql")
+        self.assertEqual(self.run_file(SCRIPT).stderr, b"")
+        self.assert_recovers(machine)
+        self.join(machine)
+        self.assert_jobs_go_on()
+        self.sql("CREATE USER stranger")
+        granted = (
+            "SELECT count(*) FILTER (WHERE NOT has_function_privilege('clerk', oid, 'EXECUTE')),"
+            " count(*) FILTER (WHERE has_function_privilege('stranger', oid, 'EXECUTE'))"
+            " FROM pg_proc WHERE pronamespace = 'headway'::regnamespace"
+        )
+        self.assertEqual(self.sql(granted), "0|0")
+
+    def test_a_machine_before_that_release_holds_up_the_migration_and_is_then_locked_out(self):
+        """Such a machine has a session, and calls look() without arguments."""
+        session = self.open_session()
+        session("SELECT FROM headway.begin_session('old', 'old', NULL)")
+        session("SELECT FROM headway.look()")
+        session("UPDATE headway.session SET expires = 'infinity' WHERE id = 'old'")
+        machine = self.machine("a")
+        self.assert_refused(machine, "older than Headway 0.10; stop")
+        # The session now looks like one of 0.10.
+        self.sql("UPDATE headway.older_look SET looked = looked - interval '4 min'")
+        self.assert_recovers(machine)
+        self.assertIn("does not exist", session("SELECT FROM headway.look()"))
 
     def test_a_resting_bus_wakes(self):
         alarm = "SELECT alarm FROM headway.bus WHERE name = 'resting'"
@@ -370,6 +313,58 @@ class Upgrade010Test(Checks07, Upgrade06Test):
         self.send_chained("chained", 0)
         self.assertEqual(self.send_chained("chained", 5), {"id": 6})
 
+    @long
+    @needs("release:0.10.0")
+    def test_a_machine_of_that_release_goes_on_beside_a_new_one(self):
+        with running_release(self.release):
+            old = self.machine("old")
+        self.join(old)
+        self.join(new := self.machine("new"))
+        # The migration can make the old machine reconnect, and so give up its buses.
+        new.stop()
+        self.join(old)
+        wait_until(lambda: self.call("GET", "timed").get("leader") == "old", "the old leader")
+        new.start()
+        self.join(new)
+        answer = new.request("POST", "/bus/timed/scheduled/advance", {"key": "once"})
+        self.assertEqual(answer, (200, {"count": 1}))
+        wait_until(lambda: self.find_ids("timed", "once") == [3], "the advanced event")
+        self.assert_migrated()
+        self.assert_remaining_jobs("states/groups/late", [13])
+        # It connects to the migrated schema too, and then sends its requests to the new leader.
+        old.stop()
+        wait_until(lambda: self.call("GET", "topics").get("leader") == "new", "the new leader")
+        with running_release(self.release):
+            old.start()
+        self.join(old)
+        self.assert_remaining_jobs("topics/groups/g", [7, 8, 11, 12, 13, 14, 15])
+        self.sql("SELECT headway.publish('topics', 't', '1')")
+        wait_until(lambda: self.call("GET", "topics")["lastEventId"] == 16, "the event from SQL")
+        self.assert_migrated()
+
+    @long
+    @needs("release:0.10.0")
+    def test_that_release_leads_again_after_a_new_one(self):
+        new = self.machine("new")
+        self.join(new)
+        self.assert_migrated()
+        new.stop()
+        with running_release(self.release):
+            self.join(self.machine("old"), [*self.buses, "ranked"])
+        self.assert_same_answers()
+        self.assert_priorities_hold()
+        self.assert_inbox_has_priorities()
+
+    @long
+    @needs("release:0.10.0")
+    def test_that_release_finds_new_rows_by_topic(self):
+        self.join(self.machine("new"), ["talks"])
+        for topic in "chat.3.word", "other":
+            self.call("POST", "talks/events", {"topic": topic, "data": 1})
+        with running_release(self.release):
+            self.join(self.machine("old"), ["talks"])
+        self.assertEqual(self.find_ids("talks", "chat.3.*"), [9, 29, 43])
+
 
 class ExpiryCase(JobsCase):
     def state(self):
@@ -392,23 +387,19 @@ class OldSchemaTest(ExpiryCase):
         self.sql("UPDATE headway.revision SET functions = functions - 1")
         application = self.open_session()
         application("BEGIN; LOCK headway.bus, headway.commit, headway.inbox IN ROW EXCLUSIVE MODE")
-        machine = self.machine("a").join()
+        self.machine("a").join()
         self.assertEqual(self.sql("SELECT * FROM headway.revision"), newest)
-        self.assertNotRegex(machine.daemon.errors(), "given way|out of date")
 
-    def test_expire_seconds_is_accepted_and_takes_effect_after_the_migration(self):
-        self.assertEqual(self.run_file(HERE / "schema-10-0.7.0.sql").stderr, b"")
-        machine = self.machine("a", self.add_user("lodger")).join(expireSeconds=3600)
-        machine.post({})
-        self.assertEqual(machine.call("PATCH", "", {"expireSeconds": 600})["expireSeconds"], 600)
-        self.assertEqual(self.sql("SELECT tables FROM headway.revision"), "10")
-        self.assertEqual(self.run_file(SCRIPT).stderr, b"")
-        self.assertEqual(machine.post({})["lastId"], 2)
-        ageing.skip(self.sql, DAY)
-        self.assertEqual(self.state(), "open", "older machines get ten minutes to show up")
-        ageing.skip_pause(self.sql, 600)
-        self.wait_for_expiry()
-        wait_until(lambda: machine.ask("GET")[0] == 404, "the close")
+    def test_a_running_machine_notices_a_schema_that_no_longer_serves_it(self):
+        machine = self.machine("a").join()
+        self.sql("CREATE OR REPLACE FUNCTION headway.version() RETURNS int RETURN 7")
+        # A new local bus makes the machine call look().
+        machine.request("PUT", "/bus/own", {"storage": "local"})
+        machine.wait_for_state("cluster_away")
+        wait_until(lambda: machine.request("GET", "/bus/new")[0] == 503, "the refusal")
+        status, answer = machine.request("PUT", "/bus/new", {})
+        self.assertEqual(status, 503)
+        self.assertIn("version 7, from a newer Headway", answer["error"])
 
 
 class Writers:
@@ -416,7 +407,7 @@ class Writers:
 
     def __init__(self, case, buses):
         self.buses, self.counts, self.futures = buses, {}, []
-        self.is_over = threading.Event()
+        self.is_over, self.locks = threading.Event(), {}
         self.pool = case.enterContext(ThreadPoolExecutor(2 * len(buses)))
         case.addCleanup(self.is_over.set)
 
@@ -425,18 +416,28 @@ class Writers:
             machine.request("PUT", f"/bus/{bus}", {"storage": "cluster"})
         for bus in self.buses:
             self.counts[machine.name, bus] = 0
+            self.locks[machine.name, bus] = threading.Lock()
             self.futures.append(self.pool.submit(self.write, machine, bus))
 
     def write(self, machine, bus):
         for number in itertools.count():
             event, key = {"topic": machine.name, "data": number}, f"{machine.name}-{number}"
-            status, answer = machine.request(
-                "POST", f"/bus/{bus}/events", event, Idempotency_Key=key
-            )
+            with self.locks[machine.name, bus]:
+                status, answer = machine.request(
+                    "POST", f"/bus/{bus}/events", event, Idempotency_Key=key
+                )
             assert status == 200, answer
             self.counts[machine.name, bus] = number + 1
             if self.is_over.wait(0.01):
                 return
+
+    @contextlib.contextmanager
+    def restarting(self, machine):
+        """The writers of @machine pause, and no publish through another may fail."""
+        with contextlib.ExitStack() as stack:
+            for bus in self.buses:
+                stack.enter_context(self.locks[machine.name, bus])
+            yield
 
     def wait_for_progress(self):
         goals = {writer: count + 5 for writer, count in self.counts.items()}
@@ -456,8 +457,11 @@ class Writers:
 
 
 @long
-class MixedChecks:
-    """For an ExpiryCase with the member `release`, whose machine creates the schema."""
+@needs("release:0.10.0")
+class MixedTest(ExpiryCase):
+    """A machine of the previous release creates the schema."""
+
+    release = "0.10.0"
 
     def old_machine(self):
         with running_release(self.release):
@@ -466,6 +470,12 @@ class MixedChecks:
     def read(self, machine, bus, topic):
         events = machine.request("GET", f"/bus/{bus}/log?after=0&limit=9999")[1]["events"]
         return [event["data"] for event in events if event["topic"] == topic]
+
+    def assert_has_all(self, machines, writers):
+        writers.stop()
+        for machine, ((topic, bus), count) in itertools.product(machines, writers.counts.items()):
+            wait_until(lambda: len(self.read(machine, bus, topic)) >= count, "the events")
+            self.assertEqual(self.read(machine, bus, topic), list(range(count)))
 
     def test_it_publishes_through_the_migration_and_beside_shared_commits(self):
         writers = Writers(self, [f"user{n}" for n in range(6)])
@@ -478,10 +488,7 @@ class MixedChecks:
         shared = "SELECT 1 FROM headway.commit GROUP BY xmin::text HAVING count(DISTINCT bus) > 1"
         wait_until(lambda: self.sql(shared), "a shared commit")
         writers.wait_for_progress()
-        writers.stop()
-        for machine, ((topic, bus), count) in itertools.product((old, new), writers.counts.items()):
-            wait_until(lambda: len(self.read(machine, bus, topic)) >= count, "the events")
-            self.assertEqual(self.read(machine, bus, topic), list(range(count)))
+        self.assert_has_all((old, new), writers)
 
     def test_it_wakes_and_follows_a_resting_bus(self):
         old, new = self.old_machine().join(), self.machine("new").join()
@@ -511,55 +518,25 @@ class MixedChecks:
         old.post({})
         self.assertEqual(old.replay(), [1, 2, 3])
 
-    def test_nothing_expires_beside_it(self):
-        new = self.machine("new").join(expireSeconds=1)
-        new.post({})
-        old = self.old_machine().join()
-        seen = "SELECT 1 FROM headway.older_look WHERE isfinite(looked)"
-        wait_until(lambda: self.sql(seen), "its call of look()")
-        ageing.skip(self.sql, DAY)
-        self.assertEqual((self.state(), old.replay()), ("open", [1]))
-        old.stop()
-        ageing.skip_pause(self.sql, 8 * 60)
-        ageing.skip(self.sql, DAY)
-        self.assertEqual(self.state(), "open")
-        ageing.skip_pause(self.sql, 2 * 60)
+    def test_a_bus_expires_beside_it(self):
+        old = self.old_machine().join(expireSeconds=1)
+        self.machine("new").join()
         self.wait_for_expiry()
-        with running_release(self.release):
-            old.start()
         wait_until(lambda: old.ask("GET")[0] == 404, "the close on the old machine")
-        self.assertEqual(self.state(), "closed")
 
-    def test_it_uses_a_bus_that_can_expire_but_creates_none(self):
-        new, old = self.machine("new").join(expireSeconds=3600), self.old_machine().join()
-        old.post({})
-        new.post({})
-        old.wait_for(2)
-        self.assertEqual(old.replay(), [1, 2])
-        self.assertIn(" expire-seconds=3600", self.sql("SELECT options FROM headway.bus"))
-        options = {"storage": "cluster", "expireSeconds": 3600}
-        self.assertEqual(old.request("PUT", "/bus/other", options)[0], self.refusal)
-        self.assertEqual(self.sql("SELECT name FROM headway.bus"), "jobs")
-        self.check_change(old, new)
-
-
-@needs("release:0.5.0")
-class Mixed05Test(MixedChecks, ExpiryCase):
-    release, refusal = "0.5.0", 400
-
-    def check_change(self, old, new):
-        old.call("PATCH", "", {"keepSeconds": 900})
-        wait_until(lambda: new.call("GET").get("keepSeconds") == 900, "the change")
-        self.assertNotIn("expireSeconds", new.call("GET"))
-
-
-@needs("release:0.9.0")
-class Mixed09Test(MixedChecks, ExpiryCase):
-    release, refusal = "0.9.0", 501
-
-    def check_change(self, old, new):
-        self.assertIn("expire-seconds", old.call("PATCH", "", {"keepSeconds": 900}, 501)["error"])
-        self.assertEqual(new.call("GET")["expireSeconds"], 3600)
+    def test_machines_are_upgraded_one_at_a_time_under_load(self):
+        with running_release(self.release):
+            machines = self.machine("a"), self.machine("b")
+        writers = Writers(self, [f"user{n}" for n in range(6)])
+        for machine in machines:
+            writers.add(machine)
+        for machine in machines:
+            writers.wait_for_progress()
+            with writers.restarting(machine):
+                machine.stop()
+                machine.start()
+        writers.wait_for_progress()
+        self.assert_has_all(machines, writers)
 
 
 if __name__ == "__main__":

@@ -1,12 +1,10 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Priorities, postponed jobs and calendar events in a cluster, also beside 0.4.0."""
+"""Priorities, postponed jobs and calendar events in a cluster."""
 import signal
 import time
 
 from cluster_harness import HERE, main, wait_until
 from leader_case import DAY_MS, JobsCase, settle, take, work_off
-from releases import running_release
-from support import long, needs
 
 YEARLY = {"topic": "t", "data": 1, "key": "k", "cron": "@yearly", "timeZone": "Europe/Berlin"}
 
@@ -110,65 +108,6 @@ class CalendarTest(JobsCase):
             events = other.call("GET", "/log?after=0")["events"]
             self.assertEqual((len(events), events[-1]["_meta"]["scheduledAt"]), (count, due))
             leader.start()
-
-    def test_a_schema_that_cannot_keep_older_leaders_away_is_refused(self):
-        self.assertEqual(self.run_file(HERE / "schema-8.sql").stderr, b"")
-        machine = self.machine("a", self.add_user("clerk")).join()
-        status, answer = machine.ask("POST", "/events", YEARLY)
-        self.assertEqual((status, machine.call("GET", "/scheduled")["events"]), (501, []), answer)
-        self.assertIn("schema", answer["error"])
-
-
-@long
-@needs("release:0.4.0")
-class ReleaseTest(JobsCase):
-    def old_machine(self):
-        with running_release("0.4.0"):
-            return self.machine("old").join()
-
-    def test_an_older_leader_neither_loses_nor_repeats_a_job(self):
-        new = self.machine("new").join(whenFull="refuse")
-        new.call("PUT", "/groups/g", {}, 201)
-        old = self.old_machine()
-        new.post(*({"data": n, "priority": n % 3} for n in range(30)))
-        self.assert_counts(new, waiting=30)
-        done, postponed = take(new, 12), take(new, 2)
-        settle(new, "ack", done)
-        settle(new, "nack", postponed, release=True, delayMs=DAY_MS)
-        new.stop()
-        self.assert_counts(old, waiting=16, retrying=2, done=12)
-        done += (more := take(old, 5))
-        settle(old, "ack", more)
-        new.start()
-        old.stop()
-        self.assert_counts(new, waiting=11, retrying=2, done=17)
-        self.assertCountEqual(
-            [job["event"]["data"] for job in done + postponed]
-            + [each["data"] for each in work_off(new)],
-            range(30),
-        )
-
-    def test_an_older_machine_does_not_lead_a_bus_with_a_calendar_event(self):
-        old = self.old_machine()
-        old.call("PUT", "/groups/g", {}, 201)
-        new = self.machine("new").join()
-        self.assertGreaterEqual(new.ask("POST", "/events", YEARLY)[0], 400)
-        old.stop()
-        wait_leader(new, "new")
-        new.call("POST", "/events", YEARLY)
-        before = new.call("GET", "/scheduled")
-        with running_release("0.4.0"):
-            old.start()
-        new.stop()
-        self.assertEqual(
-            (old.ask("GET", "/scheduled")[0], old.call("GET").get("leader") == "old"), (503, False)
-        )
-        new.start()
-        wait_leader(new, "new")
-        self.assertEqual(new.call("GET", "/scheduled"), before)
-        new.call("DELETE", "/scheduled?key=k")
-        new.stop()
-        wait_leader(old, "old")
 
 
 if __name__ == "__main__":

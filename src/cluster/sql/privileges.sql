@@ -1,0 +1,29 @@
+-- SPDX-License-Identifier: LGPL-2.1-or-later
+-- The end of schema.sql, which gives its new functions and types the privileges of the existing ones.
+
+DO $$
+DECLARE
+  owner regrole := (SELECT relowner FROM pg_class WHERE oid = 'headway.bus'::regclass);
+  o record;
+BEGIN
+  -- Whoever may join a bus may call the new functions, except for those that have their own grants.
+  FOR o IN SELECT f.oid::regprocedure AS name, CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END AS role
+           FROM pg_proc f, pg_proc model, aclexplode(coalesce(model.proacl, acldefault('f', model.proowner)))
+           WHERE f.pronamespace = 'headway'::regnamespace AND f.oid <> ALL (current_setting('headway.functions')::oid[])
+             AND f.proname NOT IN ('publish', 'publish_with_priority', 'allow', 'disallow')
+             AND model.oid = 'headway.enter'::regproc AND grantee <> model.proowner LOOP
+    EXECUTE format('GRANT EXECUTE ON FUNCTION %s TO %s', o.name, o.role);
+  END LOOP;
+
+  -- A superuser may run this script on a schema that the user of headwayd owns. That user has to be able
+  -- to change the functions and types, and publish() must not run as a superuser.
+  FOR o IN SELECT 'FUNCTION ' || oid::regprocedure AS name FROM pg_proc
+           WHERE pronamespace = 'headway'::regnamespace AND proowner <> owner
+           UNION ALL
+           SELECT 'TYPE ' || reltype::regtype FROM pg_class
+           WHERE relnamespace = 'headway'::regnamespace AND relkind = 'c' AND relowner <> owner LOOP
+    EXECUTE format('ALTER %s OWNER TO %s', o.name, owner);
+  END LOOP;
+END $$;
+
+COMMIT;
