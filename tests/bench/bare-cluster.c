@@ -10,9 +10,9 @@
 
 /* bare-cluster ADDRESS STATEMENT FD…: a yardstick for headwayd with a crowd of waiting publishers.
  * Each of an even number of inherited sockets is a publisher. This program only reads their lines,
- * compresses them, commits them with STATEMENT, and answers. It sends the crowd in two halves, as
- * headwayd does (decision 118). It checks nothing, keeps nothing, and knows that each publisher
- * will send again.
+ * compresses them, commits them with STATEMENT, and answers. It sends the crowd in two halves, so
+ * that it can read one while the other commits. It checks nothing, keeps nothing, and knows that
+ * each publisher will send again.
  */
 
 /* An envelope has about so much beside the line of its publisher. */

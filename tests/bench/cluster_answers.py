@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Users who publish their answers on one machine of a cluster and read them on another, for rows.py.
 
-Each user has a client and a publisher, so only the buses differ between the runs.
+Each user has a client and a publisher, so only the buses differ between the runs. In the run
+named `batches-500`, all users share one client, which sends their events to /batches.
 """
 import functools
 import json
@@ -12,14 +13,14 @@ from contenders import Failed
 from node_jobs import build_package
 from timed import Numbers, Scale
 
-USERS = (50, 200)
+USERS = (50, 200, 500)
 TOKENS_PER_SECOND = 30
 # The timed span is this many times as long as in other rows, so that the 99th percentile does not
 # depend on a single slow commit.
 SPAN_FACTOR = 1.5
 
 
-def delay(scale: Scale, users: int, has_own_buses: bool) -> Numbers:
+def delay(scale: Scale, users: int, has_own_buses: bool, has_own_clients: bool = True) -> Numbers:
     load = {
         "package": build_package(),
         "answers": scale.count(users),
@@ -28,7 +29,7 @@ def delay(scale: Scale, users: int, has_own_buses: bool) -> Numbers:
         "warmUs": 1e6 * WARM_SECONDS,
         "joinMs": 0,
         "hasOwnBuses": has_own_buses,
-        "hasOwnClients": True,
+        "hasOwnClients": has_own_clients,
         # Otherwise the longest delays would be missing from the result.
         "countsLateTokens": True,
     }
@@ -55,3 +56,4 @@ RUNS = {
     for users in USERS
     for name, has_own_buses in (("own", True), ("shared", False))
 }
+RUNS["batches-500"] = functools.partial(delay, users=500, has_own_buses=True, has_own_clients=False)

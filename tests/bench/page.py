@@ -382,6 +382,13 @@ SUMMARY = [
         for number, title in (("p50_ms", "median delay"), ("p99_ms", "99th percentile"))
     ),
     Figure(
+        "The same 500 users through one client and `/batches`: median delay",
+        "cluster-answers",
+        "p50_ms",
+        "ms",
+        "batches-500",
+    ),
+    Figure(
         "Cluster jobs, 4 Node.js workers, through the leader",
         "cluster-jobs",
         *JOBS,

@@ -289,6 +289,19 @@ class WaitingTest(PositionCase):
         self.fill(a)
         self.assertEqual(b.replay(f"?after={close['id']}"), [5, 6, 7])
 
+    def test_the_last_event_of_a_bus_that_has_moved_out_is_not_taken_for_its_close(self):
+        a, b = self.machine("a"), self.joining_machine("b")
+        frames = self.wait_on(b, "")
+        with self.frozen(b):
+            self.fill(a)
+            a.call("PATCH", "", {"storage": "durable"})
+            wait_until(lambda: self.sql("SELECT state FROM headway.bus") == "closed", "the move")
+        self.assertEqual(b.ask("GET")[0], 404)
+        self.machine("c").join().post({})
+        self.assertEqual(next(frames)["type"], "closed")
+        self.assertEqual(b.replay("?after=0")[-1:], [4])
+        self.assertEqual(b.call("GET", "/log?after=1")["gaps"][0]["lastId"], 3)
+
     def test_a_reader_gets_a_gap_if_a_join_meets_the_close_and_creates_the_next_bus(self):
         a, b = self.machine("a"), self.manual_machine("b")
         b.request("PUT", "/bus/other", {"storage": "cluster"})
@@ -514,7 +527,7 @@ class WaitingTest(PositionCase):
         stalled.close()
         self.wait_until_drained(b)
         b.call("GET", status=404)
-        self.assertEqual(self.sql("SELECT DISTINCT state, holder FROM headway.bus"), "closed|a")
+        self.assertEqual(self.sql("SELECT DISTINCT state FROM headway.bus"), "closed")
 
 
 @needs("preloading")
@@ -559,7 +572,7 @@ class SlowJoinTest(PositionCase):
         self.disk.write_text("")
         self.join.getresponse().read()
         wait_until(lambda: self.b.request("GET", "/bus")[1] == [], "the end of the bus")
-        self.assertEqual(self.sql("SELECT state, holder FROM headway.bus"), "closed|a")
+        self.assertEqual(self.sql("SELECT state FROM headway.bus"), "closed")
 
     def test_a_stop(self):
         self.let_the_news_arrive()

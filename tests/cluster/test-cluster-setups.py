@@ -169,7 +169,7 @@ class TwoCopiesTest(SetupCase):
         a, b = self.machine("a").join(), self.machine("b")
         b.shell("headway create other --storage=cluster")
         waiting = f"SELECT count(*) {OURS} AND wait_event = 'SyncRep'"
-        # The first publish is a full append, and the second a short one.
+        # The first publish is a general append, and the second a plain one.
         for number in 1, 2:
             with ThreadPoolExecutor() as pool:
                 with self.frozen_standby():

@@ -425,10 +425,10 @@ class MovingTest(ClusterCase):
 
 
 class ErrorsTest(ClusterCase):
-    def check(self, words: str, address: str | None = None) -> None:
+    def check(self, words: str, address: str | None = None, status: int = 404) -> None:
         machine = self.machine("refused", address)
         self.assertRegex(machine.shell("! headway create jobs --storage=cluster 2>&1"), rf"\A.*{words}.*\n\Z")
-        machine.call("GET", status=404)
+        machine.call("GET", status=status)
 
     def test_no_database_is_set(self) -> None:
         self.check("needs a database in the setting cluster", "")
@@ -450,7 +450,7 @@ class ErrorsTest(ClusterCase):
 
     def test_a_newer_headway_has_made_the_schema(self) -> None:
         self.sql("CREATE SCHEMA headway; CREATE TABLE headway.bus (); CREATE FUNCTION headway.version() RETURNS int RETURN 1000")
-        self.check("newer Headway.*setting cluster")
+        self.check("newer Headway.*setting cluster", status=503)
 
     def test_the_database_waits_for_no_second_server(self) -> None:
         def ask_for(names: str) -> None:
