@@ -19,12 +19,16 @@
 #define LOCK_WAIT_MIN_US (50 * G_TIME_SPAN_MILLISECOND)
 #define LOCK_WAIT_MAX_US G_USEC_PER_SEC
 
-/* After a wait in vain, no query waits for this many times as long. So locked buses take a bounded
- * part of the connection's time, however many they are. */
-#define LOCK_WAIT_PERIOD 8
+/* Until this age, a lock may be that of other machines, which hold the bus in turns. A query that
+ * paused would then keep losing to them. */
+#define LONG_LOCK_US G_USEC_PER_SEC
 
-/* The longest pause between two attempts to lock a bus. */
-#define LOCK_PAUSE_MAX_US (200 * G_TIME_SPAN_MILLISECOND)
+/* A query that meets a long lock is repeated at this interval. */
+#define LONG_LOCK_PAUSE_US (200 * G_TIME_SPAN_MILLISECOND)
+
+/* After a wait in vain, no query waits for a long lock for this many times as long. So these locks
+ * take a bounded part of the connection's time, however many they are. */
+#define LOCK_WAIT_PERIOD 8
 
 /* --- Properties of a member ------------------------------------------------------------------- */
 
@@ -47,6 +51,13 @@ may_share (const HwMember *member)
     return FALSE;
   return member->step == HW_MEMBER_FOLLOWING && member->done == NULL && !repeats_append (member) &&
          leader->step == HW_LEADER_NONE && leader->claim == HW_CLAIM_NONE && !leader->wants_mark;
+}
+
+static gboolean
+has_long_lock (const HwMember *member)
+{
+  return member->turn.locked_us != 0 &&
+         g_get_monotonic_time () - member->turn.locked_us >= LONG_LOCK_US;
 }
 
 static gboolean
@@ -91,7 +102,7 @@ gboolean
 hw_cluster_has_member_query (const HwCluster *self)
 {
   for (const GList *at = self->machine.active.head; at != NULL; at = at->next)
-    if (((const HwMember *) at->data)->turn.query != NULL)
+    if (((const HwMember *) at->data)->turn.query != NULL && !has_long_lock (at->data))
       return TRUE;
   return FALSE;
 }
@@ -197,11 +208,17 @@ ask_unshared (HwCluster *self)
     }
 }
 
+static gboolean
+has_timed_out_lately (const HwCluster *self)
+{
+  return g_get_monotonic_time () < self->next_lock_wait_us;
+}
+
 /* A query of several buses never waits, because it would hold the locks of the others meanwhile. */
 static gint64
 choose_lock_wait_us (const HwCluster *self)
 {
-  if (self->n_askers > 1 || g_get_monotonic_time () < self->next_lock_wait_us)
+  if (self->n_askers > 1 || (has_timed_out_lately (self) && has_long_lock (self->askers[0])))
     return 0;
   return CLAMP (2 * self->commit_us, LOCK_WAIT_MIN_US, LOCK_WAIT_MAX_US);
 }
@@ -239,27 +256,30 @@ hw_cluster_ask_members (HwCluster *self, HwQuerySource source)
 
 /* --- Answers ---------------------------------------------------------------------------------- */
 
-/* The pause grows with the age of the lock, because another machine holds one only briefly. The
- * callers of the bus wait as long as they would for the database. */
+/* The callers of a locked bus wait as long as they would for the database. */
 static void
-pause_locked (HwCluster *self, HwMember *member)
+note_lock (HwCluster *self, HwMember *member)
 {
   gint64 limit_us =
     member->step == HW_MEMBER_FOLLOWING ? HW_CLUSTER_WAIT_US : HW_CLUSTER_SILENCE_US;
   gint64 now_us = g_get_monotonic_time ();
+  g_autofree char *cause = NULL;
   g_autoptr (GError) error = NULL;
 
   if (self->lock_wait_us > 0)
     self->next_lock_wait_us = now_us + LOCK_WAIT_PERIOD * self->lock_wait_us;
   if (member->turn.locked_us == 0)
     member->turn.locked_us = self->begun_us;
-  member->paused_until_us = now_us + MIN ((now_us - member->turn.locked_us) / 2, LOCK_PAUSE_MAX_US);
+  if (!has_long_lock (member))
+    return;
+  member->paused_until_us = now_us + LONG_LOCK_PAUSE_US;
+  /* hw_cluster_start() waits for the values of each bus that has no outage. */
+  if (member->log->cluster.lacks_values)
+    hw_log_note_outage (member->log, FALSE);
   if (now_us - member->turn.locked_us < limit_us || member->turn.step != member->step)
     return;
-  error = g_error_new (HW_ERROR, HW_ERROR_UNAVAILABLE,
-                       "another transaction keeps the row of bus \"%s\" in the table headway.bus "
-                       "locked",
-                       member->log->name);
+  cause = hw_member_describe_lock (member);
+  error = g_error_new_literal (HW_ERROR, HW_ERROR_UNAVAILABLE, cause);
   drop_query (member);
   hw_member_fail (member, error);
 }
@@ -271,7 +291,7 @@ answer_member (HwCluster *self, HwMember *member, const PGresult *result, const 
 
   if (refusal == NULL && hw_answer_has (result, "locked"))
     {
-      pause_locked (self, member);
+      note_lock (self, member);
       return;
     }
   if (kind == HW_QUERY_ENTER || kind == HW_QUERY_APPEND || kind == HW_QUERY_COMMIT)
@@ -292,8 +312,9 @@ answer_calls (HwCluster *self, const PGresult *result)
     }
 }
 
-/* The members whose queries were not run return to the front of the queue. The first of them asks
- * alone, so that it can wait for its lock. By then the other locks are usually free too. */
+/* The first member whose query was not run asks alone next, so that it can wait for its lock. By
+ * then the other locks are usually free too, so all these members return to the front of the queue.
+ * If such a wait has just failed, they stay behind, or they could fill every shared query. */
 void
 hw_cluster_answer_members (HwCluster *self, const PGresult *result, const GError *refusal)
 {
@@ -310,9 +331,13 @@ hw_cluster_answer_members (HwCluster *self, const PGresult *result, const GError
 
       if (member->turn.query == NULL || member->turn.queue != active || !self->has_shared)
         continue;
+      /* A long lock must not take the place of one that is worth waiting for. */
+      if (first == NULL || has_long_lock (first) || !has_long_lock (member))
+        first = member;
+      if (has_timed_out_lately (self))
+        continue;
       g_queue_unlink (active, &member->turn.link);
       g_queue_push_head_link (active, &member->turn.link);
-      first = member;
     }
   if (first != NULL)
     first->turn.goes_alone = TRUE;

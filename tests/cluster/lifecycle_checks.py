@@ -117,8 +117,8 @@ class Checker:
         def join_and_publish(client: Client) -> Any:
             return client.create() and client.publish()
 
-        # A close is confirmed before the database has it. After the first pass no machine has such
-        # a close left, so the second pass brings all machines to the same bus.
+        # A close whose caller has given up may still be on its way. After the first pass no machine
+        # has such a close left, so the second pass brings all machines to the same bus.
         for client in self.clients * 2:
             self.insist(client, join_and_publish)
 

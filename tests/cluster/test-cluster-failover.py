@@ -188,7 +188,7 @@ class AwayTest(LostAnswerCase):
         self.addCleanup(self.servers.first.start)
         self.servers.first.kill()
         a.wait_for_state("cluster_away")
-        self.assertIn("may remain open on other machines", a.shell("headway close jobs 2>&1"))
+        self.assertIn("may remain open on other machines", a.shell("headway close jobs", 1))
 
     def test_a_close_that_fails_does_not_deny_a_committed_request(self) -> None:
         a, b = self.pair()
@@ -201,7 +201,7 @@ class AwayTest(LostAnswerCase):
         with ThreadPoolExecutor() as pool:
             answer = pool.submit(a.ask, "POST", "/groups/g/ack", {"receipts": receipts})
             wait_until(lambda: self.sql(f"SELECT pid {waiting}"), "the commit")
-            a.shell("headway close jobs")
+            self.assertEqual(a.ask("DELETE")[0], 503)
             self.assertIn("unknown", str(answer.result()))
         a.stop()
         self.sql(f"SELECT pg_terminate_backend(pid, 10000) {waiting}")

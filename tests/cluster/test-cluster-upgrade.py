@@ -250,8 +250,6 @@ class Upgrade010Test(Checks07, Upgrade06Test):
         address = self.add_user("clerk")
         self.sql("GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA headway TO clerk")
         self.sql("REVOKE EXECUTE ON ALL FUNCTIONS IN SCHEMA headway FROM PUBLIC")
-        self.sql("ALTER DEFAULT PRIVILEGES REVOKE EXECUTE ON FUNCTIONS FROM PUBLIC")
-        self.addCleanup(self.sql, "ALTER DEFAULT PRIVILEGES GRANT EXECUTE ON FUNCTIONS TO PUBLIC")
         machine = self.machine("a", address)
         self.assert_refused(machine, "run schema.sql")
         self.assertEqual(self.run_file(SCRIPT).stderr, b"")
@@ -278,6 +276,12 @@ class Upgrade010Test(Checks07, Upgrade06Test):
         self.sql("UPDATE headway.older_look SET looked = looked - interval '4 min'")
         self.assert_recovers(machine)
         self.assertIn("does not exist", session("SELECT FROM headway.look()"))
+
+    def test_a_dump_does_not_hold_up_the_migration(self):
+        tables = "SELECT string_agg('headway.' || tablename, ',') FROM pg_tables WHERE schemaname = 'headway'"
+        self.open_session()(f"BEGIN; LOCK {self.sql(tables)} IN ACCESS SHARE MODE")
+        self.join(self.machine("a"), ["inbox"])
+        self.assert_migrated()
 
     def test_a_resting_bus_wakes(self):
         alarm = "SELECT alarm FROM headway.bus WHERE name = 'resting'"

@@ -167,8 +167,10 @@ class SharingTest(ClusterCase):
                  "CREATE TRIGGER stall AFTER UPDATE ON headway.bus FOR EACH ROW WHEN (OLD.last = 0) EXECUTE FUNCTION headway.stall()")
         publisher = start_thread(lambda: a.post({}))
         wait_until(lambda: self.sql("SELECT pid FROM pg_stat_activity WHERE wait_event = 'PgSleep'"), "the append")
-        Client(a.message_bus.address).bus("jobs", "Close")
+        closer = start_thread(lambda: Client(a.message_bus.address).bus("jobs", "Close"))
+        wait_until(lambda: a.ask("GET")[0] != 200, "the close")
         self.assertEqual(a.daemon.stop(), 0)
+        closer.join()
         publisher.join()
         self.assertNotEqual(self.sql("SELECT state FROM headway.bus"), "open")
 

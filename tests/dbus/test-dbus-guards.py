@@ -495,8 +495,11 @@ class VisibilityTest(GuardCase):
                 self.restart("--verbose")
                 if reply is not None:
                     self.guard(reply=reply, name="g", timeout_ms=1 if reply is hold else MINUTE)
+                earlier = self.daemon.errors().count("event_denied")
                 self.assert_denied("", "t.a", secret, principal="alice")
-                wait_until(lambda: "event_denied" in self.daemon.errors(), "the report")
+                wait_until(
+                    lambda: self.daemon.errors().count("event_denied") > earlier, "the report"
+                )
                 lines = self.daemon.errors().splitlines()
                 line = [each for each in lines if "event_denied" in each][-1]
                 for word in '"b"', '"t.a"', '"alice"', 'guard "g"', f"cause: {cause}":

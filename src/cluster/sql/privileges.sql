@@ -4,15 +4,16 @@
 DO $$
 DECLARE
   owner regrole := (SELECT relowner FROM pg_class WHERE oid = 'headway.bus'::regclass);
+  callers text := (SELECT string_agg(CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END, ', ')
+                   FROM pg_proc, aclexplode(coalesce(proacl, acldefault('f', proowner))) WHERE oid = 'headway.enter'::regproc);
   o record;
 BEGIN
   -- Whoever may join a bus may call the new functions, except for those that have their own grants.
-  FOR o IN SELECT f.oid::regprocedure AS name, CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END AS role
-           FROM pg_proc f, pg_proc model, aclexplode(coalesce(model.proacl, acldefault('f', model.proowner)))
-           WHERE f.pronamespace = 'headway'::regnamespace AND f.oid <> ALL (current_setting('headway.functions')::oid[])
-             AND f.proname NOT IN ('publish', 'publish_with_priority', 'allow', 'disallow')
-             AND model.oid = 'headway.enter'::regproc AND grantee <> model.proowner LOOP
-    EXECUTE format('GRANT EXECUTE ON FUNCTION %s TO %s', o.name, o.role);
+  FOR o IN SELECT oid::regprocedure AS name FROM pg_proc
+           WHERE pronamespace = 'headway'::regnamespace AND oid <> ALL (current_setting('headway.functions')::oid[])
+             AND proname NOT IN ('publish', 'publish_with_priority', 'allow', 'disallow') LOOP
+    EXECUTE format('REVOKE EXECUTE ON FUNCTION %s FROM PUBLIC', o.name);
+    EXECUTE format('GRANT EXECUTE ON FUNCTION %s TO %s', o.name, coalesce(callers, owner::text));
   END LOOP;
 
   -- A superuser may run this script on a schema that the user of headwayd owns. That user has to be able
