@@ -110,7 +110,7 @@ class Checker:
         self.wait_for_none("the machines disagree", find_disagreement)
 
     def readers_have_created_no_bus(self) -> None:
-        rows = [row for row in self.rows() if row.holder != self.round.machines[0].name]
+        rows = [row for row in self.rows() if row.creator != self.round.machines[0].name]
         assert not rows, f"a machine with only readers has created a bus: {rows}"
 
     def all_machines_can_join_and_publish(self) -> None:

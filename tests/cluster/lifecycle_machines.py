@@ -15,7 +15,7 @@ import time
 from typing import Any, NamedTuple
 
 import ageing
-from cluster_harness import Daemon, Machine, ask
+from cluster_harness import SCRIPT, Daemon, Machine, ask
 from leader_case import JobsCase
 from support import find_program
 from support.headwayd import PATIENCE
@@ -49,7 +49,8 @@ class Row(NamedTuple):
     epoch: str
     start: int
     last: int
-    holder: str
+    holder: str | None
+    creator: str
 
 
 class Database:
@@ -58,6 +59,15 @@ class Database:
     def __init__(self, case: JobsCase) -> None:
         self.run = case.open_session()
         self.lock = threading.Lock()
+        # The column `holder` names the machine that has created a bus only until it is closed.
+        assert case.run_file(SCRIPT).stderr == b""
+        self.sql(
+            """ALTER TABLE headway.bus ADD creator text;
+               CREATE FUNCTION headway.note_creator() RETURNS trigger LANGUAGE plpgsql
+               AS 'BEGIN NEW.creator := NEW.holder; RETURN NEW; END';
+               CREATE TRIGGER note_creator BEFORE INSERT ON headway.bus
+               FOR EACH ROW EXECUTE FUNCTION headway.note_creator()"""
+        )
 
     def sql(self, statement: str) -> str:
         with self.lock:
@@ -67,7 +77,7 @@ class Database:
 
     def rows(self, condition: str = "true") -> list[Row]:
         text = self.sql(
-            "SELECT json_build_array(number, name, state, epochs[1], start, last, holder) "
+            "SELECT json_build_array(number, name, state, epochs[1], start, last, holder, creator) "
             f"FROM headway.bus WHERE {condition} ORDER BY number"
         )
         return [Row(*json.loads(line)) for line in text.splitlines()]
