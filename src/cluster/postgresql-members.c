@@ -281,6 +281,8 @@ note_lock (HwCluster *self, HwMember *member)
   cause = hw_member_describe_lock (member);
   error = g_error_new_literal (HW_ERROR, HW_ERROR_UNAVAILABLE, cause);
   drop_query (member);
+  /* The next query must not wait for this lock as if it were new. */
+  member->turn.locked_us = now_us - LONG_LOCK_US;
   hw_member_fail (member, error);
 }
 
