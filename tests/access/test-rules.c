@@ -29,6 +29,36 @@ may (const HwRules *rules, const char *names, HwVerb verb, const char *bus, cons
   return is_allowed;
 }
 
+static guint n_comparisons;
+
+/* A definition in the program takes the place of that in GLib. Matching a rule with the names of a
+ * caller comes here, so this counts the rules that are searched instead of being looked up. */
+gboolean
+g_strv_contains (const char *const *strv, const char *text)
+{
+  n_comparisons++;
+  while (*strv != NULL && strcmp (*strv, text) != 0)
+    strv++;
+  return *strv != NULL;
+}
+
+static void
+test_rules_of_others_are_not_examined (void)
+{
+  g_autoptr (HwRules) rules = hw_rules_new (OWNER);
+
+  for (guint i = 0; i < 2000; i++)
+    {
+      g_autofree char *line = g_strdup_printf ("token:t%u subscribe b%u", i, i);
+
+      g_assert_true (hw_rules_add (rules, "here", line, NULL));
+    }
+  n_comparisons = 0;
+  g_assert_true (may (rules, "token:t1999", HW_VERB_SUBSCRIBE, "b1999", NULL));
+  g_assert_false (may (rules, "token:t1999", HW_VERB_SUBSCRIBE, "b7", NULL));
+  g_assert_cmpuint (n_comparisons, <, 10);
+}
+
 static void
 test_table (void)
 {
@@ -252,6 +282,8 @@ main (int argc, char **argv)
 {
   g_test_init (&argc, &argv, NULL);
   g_test_add_func ("/rules/decide/allow-what-a-line-says-and-no-more", test_table);
+  g_test_add_func ("/rules/decide/examine-no-rule-of-another-caller",
+                   test_rules_of_others_are_not_examined);
   g_test_add_func ("/rules/add/refuses-bad-lines-and-adds-nothing", test_bad_lines);
   g_test_add_func ("/rules/warnings/show-the-right-form", test_warnings);
   g_test_add_func ("/rules/describe/lists-the-rules-of-a-caller", test_describe);
