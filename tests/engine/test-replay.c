@@ -154,6 +154,39 @@ test_looks (void)
 }
 
 static void
+test_exact_values_are_looked_up (void)
+{
+  g_auto (TestBus) t = TEST_BUS (0);
+  g_auto (Reader) r = { 0 };
+
+  for (guint id = 1; id <= 100; id++)
+    {
+      g_autofree char *topic = g_strdup_printf ("t.%u", id);
+      const HwPublication value = { .topic = topic,
+                                    .principal = t.bus->log->system,
+                                    .data = "1",
+                                    .data_length = 1,
+                                    .is_retained = TRUE };
+      HwBatch *batch = test_batch (&t, 0, NULL);
+
+      hw_batch_add (batch, hw_event_new (&value, 1000, t.now, NULL));
+      hw_bus_publish (t.bus, batch, t.now);
+    }
+  reader_init (&r, &t, (HwCursor){ 0 }, 0, "t.70 t.none t.7 t.70 t.99");
+  hw_replay_init_values (&r.replay, &r.events, 0, 90);
+  g_assert_false (reader_step (&r, &t, 9, 1));
+  assert_reader (&r, "#7 #70");
+  g_assert_cmpuint (r.n_looked, ==, 0);
+
+  reader_clear (&r);
+  reader_init (&r, &t, (HwCursor){ 0 }, 0, "t.70 *.7");
+  hw_replay_init_values (&r.replay, &r.events, 0, 90);
+  g_assert_false (reader_step (&r, &t, 9, 1));
+  assert_reader (&r, "#7 #70");
+  g_assert_cmpuint (r.n_looked, ==, 88);
+}
+
+static void
 test_overtaken_with_filter (void)
 {
   g_auto (TestBus) t = TEST_BUS (.ring_size = 6);
@@ -253,6 +286,7 @@ main (int argc, char **argv)
   g_test_add_func ("/replay/up-to-the-last-id-at-its-start", test_plain);
   g_test_add_func ("/replay/peek-consumes-nothing", test_peek_consumes_nothing);
   g_test_add_func ("/replay/looks-at-32-a-turn", test_looks);
+  g_test_add_func ("/replay/looks-up-the-values-of-exact-topics", test_exact_values_are_looked_up);
   g_test_add_func ("/replay/overtaken-with-a-filter", test_overtaken_with_filter);
   g_test_add_func ("/replay/overtaken-twice-told-once", test_overtaken_twice);
   g_test_add_func ("/replay/seeded-under-way", test_seeded_under_way);

@@ -4,6 +4,7 @@
 #include "engine/reading/replay.h"
 
 #include "base/position.h"
+#include "engine/reading/next-value.h"
 
 #include <string.h>
 
@@ -376,7 +377,7 @@ peek_value (HwReplay *self, HwFilter *filter, guint *looks, HwEvent **event)
 {
   for (; *looks > 0; (*looks)--)
     {
-      *event = hw_values_next (self->log->values, self->values_after);
+      *event = hw_next_value_find (self->log->values, filter, self->values_after);
       if (*event == NULL || (*event)->id > self->values_until)
         {
           self->values_until = 0;

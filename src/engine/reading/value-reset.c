@@ -3,6 +3,8 @@
 
 #include "engine/reading/value-reset.h"
 
+#include "engine/reading/next-value.h"
+
 void
 hw_value_reset_begin (HwSubscription *subscription, guint64 last_id, guint64 told_id)
 {
@@ -47,7 +49,8 @@ take_values (HwTake *take, guint64 last_id)
 
   for (guint looks = 0; looks < HW_DISPATCH_EVENTS;)
     {
-      HwEvent *value = hw_values_next (subscription->log->values, self->after_id);
+      HwEvent *value =
+        hw_next_value_find (subscription->log->values, subscription->filter, self->after_id);
 
       if (value == NULL || value->id > last_id)
         return TRUE;
