@@ -99,6 +99,91 @@ test_reads_are_shared (void)
   g_assert_cmpuint (test_count_reads (&m) - before, <, 200);
 }
 
+#define N_GROUPS 250
+#define N_ROUNDS 4
+
+/* Gives each group N_ROUNDS jobs of its own topic, which lie between those of the other groups.
+ * Returns: (transfer full): the names of the groups, not in the order of their jobs. */
+static char **
+restart_with_many_groups (TestMachine *m)
+{
+  char **names = g_new0 (char *, N_GROUPS + 1);
+
+  test_machine_init (m, durable);
+  for (guint i = 0; i < N_GROUPS; i++)
+    {
+      g_autofree char *options = g_strdup_printf ("{'topics': <['g%u']>}", i);
+
+      names[i * 77 % N_GROUPS] = g_strdup_printf ("g%u", i);
+      test_group (m, names[i * 77 % N_GROUPS], options);
+    }
+  for (guint round = 0; round < N_ROUNDS; round++)
+    {
+      for (guint i = 0; i < N_GROUPS; i++)
+        test_publish (m, "p", names[i * 77 % N_GROUPS], 1);
+      test_pass (m, 1000);
+    }
+  test_restart (m, TEST_STOP, 0);
+  test_settle (m);
+  return names;
+}
+
+/* @is_at_once: all takes wait together. The disk reads 50 events at a time. */
+static void
+test_groups_share_reads (gconstpointer is_at_once)
+{
+  g_auto (TestMachine) m = { 0 };
+  g_auto (GStrv) names = restart_with_many_groups (&m);
+  g_autofree TestTake *takes = g_new0 (TestTake, N_GROUPS);
+  guint n_reads = 0;
+
+  for (guint i = 0; i < N_GROUPS; i++)
+    {
+      test_begin_take (&m, names[i], "{'max': <uint32 64>, 'wait-ms': <uint32 0>}", &takes[i]);
+      if (is_at_once != NULL && i + 1 < N_GROUPS)
+        continue;
+      for (test_run (&m); test_read (&m); test_run (&m))
+        n_reads++;
+      test_settle (&m);
+    }
+  for (guint i = 0; i < N_GROUPS; i++)
+    g_assert_cmpuint (takes[i].n, ==, N_ROUNDS);
+  g_test_message ("%u reads", n_reads);
+  g_assert_cmpuint (n_reads, <=, 2 * N_GROUPS * N_ROUNDS / 50);
+}
+
+static void
+on_deleted (const HwReply *reply, const GError *error, gpointer user_data)
+{
+  g_assert_no_error (error);
+}
+
+static void
+test_read_of_a_deleted_group_holds_up_no_other (void)
+{
+  g_auto (TestMachine) m = { 0 };
+  TestTake first, second;
+  TestCall call;
+
+  test_machine_init (&m, durable);
+  test_group (&m, "a", NULL);
+  test_group (&m, "b", NULL);
+  test_publish (&m, "p", "a", 100);
+  test_restart (&m, TEST_STOP, 0);
+  test_settle (&m);
+  test_begin_take (&m, "a", "{'wait-ms': <uint32 0>}", &first);
+  test_run (&m);
+  test_begin_take (&m, "b", "{'wait-ms': <uint32 0>}", &second);
+  test_run (&m);
+  g_assert_false (second.is_answered);
+  test_request (&m, HW_OPERATION_DELETE_GROUP, "a", g_variant_new ("a{sv}", NULL), &call,
+                on_deleted, NULL);
+  for (test_run (&m); test_commit (&m); test_run (&m))
+    continue;
+  test_settle (&m);
+  g_assert_cmpuint (second.n, ==, 1);
+}
+
 static void
 test_pauses_grow_until_dead_letter (void)
 {
@@ -811,6 +896,10 @@ main (int argc, char **argv)
   g_test_add_data_func ("/groups/fair/slow-topic-gets-half-of-the-workers", "topic",
                         test_slow_queue_gets_half_of_the_workers);
   g_test_add_func ("/groups/fair/reads-are-shared", test_reads_are_shared);
+  g_test_add_data_func ("/groups/reads/shared-by-groups-in-turn", NULL, test_groups_share_reads);
+  g_test_add_data_func ("/groups/reads/shared-by-groups-at-once", G, test_groups_share_reads);
+  g_test_add_func ("/groups/reads/of-a-deleted-group-hold-up-no-other",
+                   test_read_of_a_deleted_group_holds_up_no_other);
   g_test_add_func ("/groups/fair/shared-queues-survive-a-restart", test_shared_queues);
   g_test_add_func ("/groups/retry/pauses-grow-until-dead-letter",
                    test_pauses_grow_until_dead_letter);

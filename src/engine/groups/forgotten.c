@@ -3,6 +3,7 @@
 
 #include "engine/groups/forgotten.h"
 
+#include "engine/groups/caches.h"
 #include "engine/groups/costs.h"
 #include "engine/groups/job.h"
 #include "engine/groups/levels.h"
@@ -177,7 +178,7 @@ hw_group_apply_outcomes (HwGroup *self, guint *n_steps)
   for (; *n_steps < HW_SLICE_JOBS && (next = hw_tree_peek (self->outcomes)) != NULL; ++*n_steps)
     {
       gboolean is_lost;
-      const HwEvent *event = hw_log_cache_get (&self->takes->cache, next->id, 1, &is_lost);
+      const HwEvent *event = hw_group_get_event (self, next->id, 0, 1, &is_lost);
 
       if (event == NULL && !is_lost)
         return FALSE;
