@@ -25,6 +25,9 @@
 #define PUBLISH_SLACK      (64 * 1024)
 #define PUBLISH_MANY_SLACK (HW_BATCH_EVENTS_MAX * 1024)
 
+/* The buses in one reply of ListBuses(). Other callers wait while these are described. */
+#define PAGE_BUSES 100
+
 typedef struct
 {
   HwDBusObject object;
@@ -375,6 +378,37 @@ hw_dbus_bus_find (HwDBusDoor *door, const char *path)
   BusObject *self = bus_path != NULL ? g_hash_table_lookup (door->objects, bus_path) : NULL;
 
   return self != NULL ? self->bus : NULL;
+}
+
+/* A page ends only at a bus that the caller may know, because `next` would reveal any other. */
+void
+hw_dbus_list_buses (HwDBusCall *call)
+{
+  HwEngine *engine = call->door->engine;
+  GVariantBuilder buses = G_VARIANT_BUILDER_INIT (G_VARIANT_TYPE ("aa{sv}"));
+  const HwBusEntry *entry;
+  const char *name;
+  guint n = 0;
+
+  g_variant_get (call->arguments, "(&s)", &name);
+  while (n < PAGE_BUSES && (entry = hw_registry_find_next (engine, name)) != NULL)
+    {
+      g_autofree char *path = NULL;
+      g_autoptr (GVariant) properties = NULL;
+      HwDBusObject *object;
+
+      name = entry->bus->log->name;
+      if (!hw_engine_may_use (engine, &call->peer->caller, name))
+        continue;
+      path = hw_dbus_path_of_bus (name);
+      object = g_hash_table_lookup (call->door->objects, path);
+      if (object == NULL)
+        continue;
+      properties = hw_dbus_object_read (object);
+      g_variant_builder_add_value (&buses, properties);
+      n++;
+    }
+  hw_dbus_call_return (call, g_variant_new ("(aa{sv}s)", &buses, n == PAGE_BUSES ? name : ""));
 }
 
 void

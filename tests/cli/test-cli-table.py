@@ -280,6 +280,17 @@ class ManyBuses(TableCase):
         self.assertEqual(trace.count("member -> 'ListJobs'"), 5)
         self.assertIn(trace.count("'state': <'waiting'>"), range(4, 16))
 
+    def test_the_list_of_buses_comes_in_pages(self) -> None:
+        names = [f"b{number:03}" for number in range(200)]
+        for name in reversed(names):
+            self.call("PUT", f"/bus/{name}", b"{}")
+        listed = json.loads(self.headway("buses", "--json"))
+        self.assertEqual([bus["name"] for bus in listed], names)
+        self.env["G_DBUS_DEBUG"] = "message"
+        trace = "\n".join(self.screen("buses"))
+        self.assertEqual(trace.count("member -> 'ListBuses'"), 3)
+        self.assertNotIn("GetManagedObjects", trace)
+
     def test_the_newest_jobs_of_all_buses(self) -> None:
         self.fill(6, 2)
         self.headway("group", "create", "q05", "h", "--from=oldest")

@@ -151,6 +151,13 @@ class ClosedTest(AccessCase):
         self.create_buses()
         self.assertEqual(self.ask_as(daemon, NOBODY), dict.fromkeys(CALLS, "ok"))
 
+    def test_a_page_of_buses_names_no_bus_of_others(self) -> None:
+        self.run_system("uid:1 subscribe plant")
+        for name in "plant", *(f"other{number}" for number in range(101)), "secret":
+            self.root.create(name)
+        buses, after = self.client_of(1).manager("ListBuses", "(s)", "")
+        self.assertEqual(([bus["Name"] for bus in buses], after), (["plant"], ""))
+
     def test_creating_a_bus_grants_nothing(self) -> None:
         self.run_system("uid:1 manage made", "uid:1 publish,subscribe,manage plant")
         user, connection = self.client_of(1), self.unix_of(1)

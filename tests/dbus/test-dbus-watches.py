@@ -104,6 +104,7 @@ class SessionTest(OnBothInstances, SessionCase):
         for path in self.bus, group, slow, closed:
             get_all(watcher.client, path)
         bystander.client.bus("b", "ListGroups")
+        bystander.client.manager("ListBuses", "(s)", "")
         get_all(bystander.client, ROOT)
 
         self.root.publish_many("b", 5)

@@ -11,6 +11,11 @@
       <arg name="name" type="s" direction="in"/>
       <arg name="bus" type="o" direction="out"/>
     </method>
+    <method name="ListBuses">
+      <arg name="after" type="s" direction="in"/>
+      <arg name="buses" type="aa{sv}" direction="out"/>
+      <arg name="next" type="s" direction="out"/>
+    </method>
     <method name="RemoveGuard">
       <arg name="bus" type="s" direction="in"/>
       <arg name="name" type="s" direction="in"/>
