@@ -86,6 +86,37 @@ groups:
         annotations:
           summary: Group {{ $labels.group }} on bus {{ $labels.bus }} has new failed jobs.
 
+      - alert: HeadwayQueueFull
+        expr: increase(headway_publish_rejected_total{reason="full"}[15m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: A queue on {{ $labels.instance }} is full, and has refused jobs. See headway_queue_room_bytes.
+
+      # A worker that is alive extends its leases, so only the timeout of a group would end such a job.
+      - alert: HeadwayJobHanging
+        expr: headway_group_oldest_running_seconds > 3600
+        labels:
+          severity: warning
+        annotations:
+          summary: A job of group {{ $labels.group }} on bus {{ $labels.bus }} has been running for more than an hour.
+
+      - alert: HeadwayScheduledRefused
+        expr: increase(headway_scheduled_refused_total[1h]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: A scheduled event on {{ $labels.instance }} was refused when it became due. The journal names its bus.
+
+      # The delay lets a guard restart, or reconnect after a restart of headwayd.
+      - alert: HeadwayGuardAbsent
+        expr: headway_absent_guards > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: A guard on {{ $labels.instance }} is not running, so its events wait or are denied.
+
       - alert: HeadwayGroupsUnlabeled
         expr: headway_groups_unlabeled > 0
         for: 15m

@@ -33,7 +33,7 @@ const HwErrorEntry hw_error_table[HW_N_ERRORS] = {
   ENTRY (KEY_REUSED, "KeyReused", "key_reused", 422, 0, INVALID),
   ENTRY (NO_SUCH_GROUP, "NoSuchGroup", "no_such_group", 404, 0, INVALID),
   ENTRY (GROUP_EXISTS, "GroupExists", "group_exists", 409, 0, INVALID),
-  ENTRY (BUS_FULL, "QuotaExceeded", "bus_full", 429, 1, RATE),
+  ENTRY (BUS_FULL, "QuotaExceeded", "bus_full", 429, 1, FULL),
   ENTRY (NO_SUCH_JOB, "NoSuchJob", "not_found", 404, 0, INVALID),
 };
 

@@ -46,6 +46,7 @@ typedef enum
   HW_REJECT_TOO_LARGE,
   HW_REJECT_RATE,        /* a rate or another quota */
   HW_REJECT_UNAVAILABLE, /* no such bus, closed, no ids */
+  HW_REJECT_FULL,        /* a queue has no room */
   HW_N_REJECTS
 } HwRejectReason;
 

@@ -29,13 +29,23 @@ print_json (GVariant *buses)
   return hw_cli_print_line (g_string_append_c (json, ']')->str);
 }
 
+/* Returns: the length of the longest number in the row of @bus. */
+static int
+count_digits (GVariant *bus)
+{
+  guint64 bytes = MAX (hw_cli_dbus_get_number (bus, "ring-bytes"), hw_cli_bus_get_disk_bytes (bus));
+
+  return (int) strlen (HW_CLI_NUMBER (MAX (bytes, hw_cli_dbus_get_number (bus, "last-event-id"))));
+}
+
 static int
 print_table (GVariant *buses)
 {
   g_autoptr (GString) table = g_string_new (NULL);
-  /* A program that reads the table may count its columns. */
-  gboolean has_kind = isatty (STDOUT_FILENO);
-  int width = 4;
+  /* A program that reads the table may count its columns, so only a terminal gets the last two. It
+   * has room for them if the numbers take no more than they need. */
+  gboolean is_terminal = isatty (STDOUT_FILENO);
+  int width = 4, digits = is_terminal ? 7 : 12;
 
   for (gsize i = 0; i < g_variant_n_children (buses); i++)
     {
@@ -43,25 +53,28 @@ print_table (GVariant *buses)
       g_autofree char *name = hw_cli_dbus_dup_text (bus, "name");
 
       width = MAX (width, (int) strlen (name));
+      if (is_terminal)
+        digits = MAX (digits, count_digits (bus));
     }
-  g_string_append_printf (table, "%-*s  %12s  %12s  %12s  %11s", width, _ ("NAME"), _ ("FIRST"),
-                          _ ("LAST"), _ ("BYTES"), _ ("SUBSCRIBERS"));
-  if (has_kind)
-    g_string_append_printf (table, "  %s", _ ("KIND"));
+  g_string_append_printf (table, "%-*s  %*s  %*s  %*s  %11s", width, _ ("NAME"), digits,
+                          _ ("FIRST"), digits, _ ("LAST"), digits, _ ("BYTES"), _ ("SUBSCRIBERS"));
+  if (is_terminal)
+    g_string_append_printf (table, "  %*s  %s", digits, _ ("DISK"), _ ("KIND"));
   for (gsize i = 0; i < g_variant_n_children (buses); i++)
     {
       g_autoptr (GVariant) bus = g_variant_get_child_value (buses, i);
       g_autofree char *name = hw_cli_dbus_dup_text (bus, "name");
       g_autofree char *shown = hw_cli_neutralise (name, -1);
 
-      g_string_append_printf (table, "\n%-*s  %12" G_GUINT64_FORMAT "  %12" G_GUINT64_FORMAT, width,
-                              shown, hw_cli_dbus_get_number (bus, "first-event-id"),
+      g_string_append_printf (table, "\n%-*s  %*" G_GUINT64_FORMAT "  %*" G_GUINT64_FORMAT, width,
+                              shown, digits, hw_cli_dbus_get_number (bus, "first-event-id"), digits,
                               hw_cli_dbus_get_number (bus, "last-event-id"));
-      g_string_append_printf (table, "  %12" G_GUINT64_FORMAT "  %11" G_GUINT64_FORMAT,
+      g_string_append_printf (table, "  %*" G_GUINT64_FORMAT "  %11" G_GUINT64_FORMAT, digits,
                               hw_cli_dbus_get_number (bus, "ring-bytes"),
                               hw_cli_dbus_get_number (bus, "subscriber-count"));
-      if (has_kind)
-        g_string_append_printf (table, "  %s",
+      if (is_terminal)
+        g_string_append_printf (table, "  %*" G_GUINT64_FORMAT "  %s", digits,
+                                hw_cli_bus_get_disk_bytes (bus),
                                 hw_cli_dbus_has_text (bus, "when-full", "refuse") ? _ ("queue")
                                                                                   : _ ("bus"));
     }

@@ -12,6 +12,9 @@ const char *hw_cli_describe_handler_state (const char *state);
 /* Appends the object of `GET /bus/{bus}`. @bus: from headway_client_describe_bus(). */
 void hw_cli_bus_append_json (GVariant *bus, GString *json);
 
+/* Returns: the size of the events of @bus on disk: its history, reserve and held events. */
+guint64 hw_cli_bus_get_disk_bytes (GVariant *bus);
+
 /* Asks the daemon for a bus and prints it. Does not create the bus. Returns the exit status. */
 int hw_cli_bus_info_show (HwCli *cli, const char *name, gboolean json);
 

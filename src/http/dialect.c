@@ -161,10 +161,13 @@ static const HwHttpDialect bus_dialect = {
   "ring-max-bytes", "max-subscribers", "max-queued-bytes", "channel-capacity",                     \
     "replay-budget-bytes", "expire-seconds", "ring-eviction", "reserve-bytes"
 
+#define JOB_SPACE "held-events", "held-bytes", "backlog-bytes", "largest-backlog-bytes"
+
 static const HwHttpDialect session_dialect = {
   .root = "session",
-  .omitted = (const char *const[]){ LIMITS, "store-max-bytes", "history-max-bytes", NULL },
-  .omitted_in_memory = (const char *const[]){ LIMITS, "keep-bytes", "first-event-time",
+  .omitted =
+    (const char *const[]){ LIMITS, JOB_SPACE, "store-max-bytes", "history-max-bytes", NULL },
+  .omitted_in_memory = (const char *const[]){ LIMITS, JOB_SPACE, "keep-bytes", "first-event-time",
                                               "store-bytes", "store-state", NULL },
   .allowed_headers = ALLOWED_HEADERS,
   .exposed_headers = "Retry-After, X-Qwen-Event-Epoch, X-Qwen-SSE-Stream-Id",

@@ -156,7 +156,9 @@ test_reply_of_another_version (void)
                          "{\"name\":\"b\",\"storage\":\"tape\",\"new\":[1],\"ringSize\":0}");
   g_autoptr (GVariant) expected = g_variant_new_parsed (
     "{'name': <'b'>, 'store-bytes': <@t 0>, 'store-state': <'ok'>, "
-    "'store-max-bytes': <@t 0>, 'history-max-bytes': <@t 0>, 'leader': <''>, "
+    "'store-max-bytes': <@t 0>, 'history-max-bytes': <@t 0>, 'held-events': <@t 0>, "
+    "'held-bytes': <@t 0>, 'backlog-bytes': <@t 0>, 'largest-backlog-bytes': <@t 0>, "
+    "'leader': <''>, "
     "'inbox-waiting': <@t 0>, 'inbox-refused': <@t 0>, 'dropped-early': <@t 0>, "
     "'conflict': <''>, 'ring-size': <@u 0>, "
     "'storage': <'tape'>, 'keep-seconds': <@t 0>, 'when-full': <'drop'>, 'expire-seconds': <@t "

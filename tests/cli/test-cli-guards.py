@@ -178,6 +178,23 @@ class Restarts(GuardCase):
             self.assertEqual([each.wait_exit() for each in publishers], [1, 0, 1, 0])
         self.assertEqual(self.logged(), [("t.good", "checked")] * 4)
 
+    def test_the_metrics_count_a_guard_until_it_returns_or_is_removed(self):
+        def count():
+            return self.run_headway("metrics")[0].split("\nheadway_absent_guards ")[1].split()[0]
+
+        guard = self.guard()
+        self.assertEqual(count(), "0")
+        self.stop(guard)
+        self.wait(lambda: self.handlers() == ["expected"])
+        self.assertEqual(count(), "1")
+        guard = self.guard(BRIEF)
+        self.assertEqual(count(), "0")
+        self.stop(guard)
+        self.wait(lambda: self.handlers() == ["gone"])
+        self.assertEqual(count(), "1")
+        self.run_headway("handle", "b", "--remove=guard")
+        self.assertEqual(count(), "0")
+
     def test_a_restart_of_the_guard_denies_nothing(self):
         guard = self.guard("--timeout=1m")
         for number in signal.SIGTERM, signal.SIGKILL:

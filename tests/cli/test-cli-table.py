@@ -224,10 +224,38 @@ class Jobs(TableCase):
         self.headway("create", "mail", "--queue")
         self.headway("create", "news")
         self.assertEqual(
-            [line.split()[::5] for line in self.screen("buses")],
+            [line.split()[::6] for line in self.screen("buses")],
             [["NAME", "KIND"], ["mail", "queue"], ["news", "bus"]],
         )
         self.assertEqual({len(line.split()) for line in self.headway("buses").splitlines()}, {5})
+
+    def test_buses_and_info_count_the_events_that_are_held_for_jobs(self):
+        self.headway("create", "mail", "--queue", "--keep-bytes=4M")
+        self.headway("create", "news", "--ring-size=1")
+        for bus in "mail", "news":
+            self.headway("group", "create", bus, "g")
+            self.publish(bus, *[{"topic": "t", "data": "x" * 2**19}] * 3)
+        size = json.loads(self.headway("info", "mail", "--json"))["storeBytes"]
+        room = "room 2.5 MiB of 4.0 MiB, 1023.\\d KiB for the principal with the largest backlog"
+
+        def info(*arguments):
+            return " ".join(self.headway("info", *arguments).decode().split())
+
+        self.assertRegex(info("mail"), f"on the disk 1.5 MiB of 4.0 MiB, state ok .* {room}")
+        self.assertNotIn("held", info("mail"))
+        self.headway("set", "mail", "--keep-seconds=1")
+        self.wait(lambda: "held 3 events" in info("mail") and "history 0" in info("mail"))
+        for way in "--session", f"--http={self.unix_url}":
+            self.assertRegex(
+                info("mail", way),
+                "on the disk 1.5 MiB, state ok history 0 bytes of 4.0 MiB .*"
+                f"held 3 events for jobs, 1.5 MiB .* {room}",
+            )
+            self.assertIn("held 2 events for jobs, 1.0 MiB", info("news", way))
+            self.assertNotRegex(info("news", way), "disk|room")
+            lines = self.screen("buses", way)
+            self.assertEqual([line.split()[5] for line in lines], ["DISK", str(size), "0"])
+            self.assertEqual(len({line.rindex(" ") for line in lines}), 1, lines)
 
     def test_the_help_explains_itself_with_examples_that_work(self):
         introduction, examples = self.headway("--help").decode().split("\n\n")[1:3]

@@ -185,3 +185,59 @@ tests:
           - exp_labels: {instance: https, severity: warning}
             exp_annotations: {summary: The TLS certificate of headwayd has less than 14 days left. Renew it and reload headwayd.}
       - {eval_time: 21m, alertname: HeadwayCertificateExpiring}
+
+  - name: a queue that refuses jobs, but no rate limit and no old refusal
+    interval: 1m
+    input_series:
+      - {series: 'headway_publish_rejected_total{instance="full",reason="full"}', values: 0x5 4x30}
+      - {series: 'headway_publish_rejected_total{instance="busy",reason="full"}', values: 9x35}
+      - {series: 'headway_publish_rejected_total{instance="busy",reason="rate"}', values: 0+50x35}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: HeadwayQueueFull}
+      - eval_time: 7m
+        alertname: HeadwayQueueFull
+        exp_alerts:
+          - exp_labels: {instance: full, reason: full, severity: warning}
+            exp_annotations: {summary: 'A queue on full is full, and has refused jobs. See headway_queue_room_bytes.'}
+      - {eval_time: 25m, alertname: HeadwayQueueFull}
+
+  - name: a job that hangs until it ends, but no group that is always busy with short jobs
+    interval: 1m
+    input_series:
+      - {series: 'headway_group_oldest_running_seconds{bus="b",group="stuck"}', values: 0+60x70 0x5}
+      - {series: 'headway_group_oldest_running_seconds{bus="b",group="busy"}', values: 240x76}
+    alert_rule_test:
+      - {eval_time: 60m, alertname: HeadwayJobHanging}
+      - eval_time: 61m
+        alertname: HeadwayJobHanging
+        exp_alerts:
+          - exp_labels: {bus: b, group: stuck, severity: warning}
+            exp_annotations: {summary: A job of group stuck on bus b has been running for more than an hour.}
+      - {eval_time: 72m, alertname: HeadwayJobHanging}
+
+  - name: a scheduled event that is refused, for an hour
+    interval: 1m
+    input_series:
+      - {series: 'headway_scheduled_refused_total{instance="a"}', values: 2x5 3x70}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: HeadwayScheduledRefused}
+      - eval_time: 7m
+        alertname: HeadwayScheduledRefused
+        exp_alerts:
+          - exp_labels: {instance: a, severity: warning}
+            exp_annotations: {summary: A scheduled event on a was refused when it became due. The journal names its bus.}
+      - {eval_time: 70m, alertname: HeadwayScheduledRefused}
+
+  - name: a guard that stays away, but not one that restarts
+    interval: 1m
+    input_series:
+      - {series: 'headway_absent_guards{instance="gone"}', values: 0 1x5 0x3}
+      - {series: 'headway_absent_guards{instance="restarted"}', values: 0 0 1 1 0x6}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: HeadwayGuardAbsent}
+      - eval_time: 3m
+        alertname: HeadwayGuardAbsent
+        exp_alerts:
+          - exp_labels: {instance: gone, severity: critical}
+            exp_annotations: {summary: 'A guard on gone is not running, so its events wait or are denied.'}
+      - {eval_time: 8m, alertname: HeadwayGuardAbsent}

@@ -9,10 +9,11 @@ import pathlib
 import re
 import subprocess
 import sys
+import time
 
 from daemon_harness import main, wait_until
 from jobs_case import G, JobsCase
-from limits_case import DAY_MS, QUEUE, event
+from limits_case import DAY_MS, MIB, QUEUE, event
 from support import needs
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -69,6 +70,72 @@ class MetricsTest(JobsCase):
             self.assertIn(f"\nheadway_{line}\n", text)
         self.call("DELETE", G)
         self.assertEqual(self.labeled(), set())
+
+    def value(self, series):
+        return int(self.scrape().split(f"\nheadway_{series} ")[1].split()[0])
+
+    def test_a_full_queue_has_its_own_reason_and_shows_its_room(self):
+        def room():
+            return [self.value(f'queue_{name}_bytes{{bus="b"}}') for name in ("free", "room")]
+
+        self.begin_jobs("", {**QUEUE, "keepBytes": MIB})
+        self.assertEqual(room(), [MIB, MIB])
+        self.call("POST", "b/events", event(5000, principal="small"))
+        small = self.call("GET", "b")["backlogBytes"]
+        self.fill_queue("b", 30_000, "a")
+        for reason, count in ("full", 1), ("rate", 0):
+            self.assertEqual(self.value(f'publish_rejected_total{{reason="{reason}"}}'), count)
+        bus = self.call("GET", "b")
+        self.assertEqual(bus["backlogBytes"], bus["storeBytes"])
+        self.assertEqual(bus["largestBacklogBytes"], bus["backlogBytes"] - small)
+        self.assertNotIn("backlogBytes", self.call("GET", "/session/b"))
+        free, left = before = room()
+        self.assertEqual(free, MIB - bus["backlogBytes"])
+        self.assertEqual(self.client().metrics()["headway_queue_room_bytes", ("bus", "b")], left)
+        self.assertEqual(self.ask("POST", "b/events", event(left, principal="a"))[0], 429)
+        self.work_off(G, "nack", retry=False)
+        self.restart()
+        wait_until(lambda: room() == before, "the backlogs of the failed jobs")
+        self.call("POST", "b/events", event(left - 300, principal="a"))
+        self.assertEqual(room()[1], 0)
+        self.call("DELETE", "b")
+        self.assertNotIn('bus="b"', self.scrape())
+
+    def test_queues_have_series_without_a_group_for_those_who_may_use_them(self):
+        def queues(token=None):
+            return re.findall(r'(?m)^headway_queue_room_bytes{bus="(.+)"}', self.scrape(token))
+
+        self.begin()
+        self.call("PUT", "plain", {})
+        self.call("PUT", "plain/groups/g", {})
+        for bus in "headquarters", "secret":
+            self.call("PUT", bus, QUEUE)
+        self.assertEqual(queues(), ["headquarters", "secret"])
+        self.assertEqual(queues(self.token("some", "subscribe head*")), ["headquarters"])
+        self.assertEqual(self.value("queues_unlabeled"), 0)
+
+    def test_the_oldest_running_job_is_the_one_that_started_first(self):
+        def age():
+            return self.value('group_oldest_running_seconds{bus="b",group="g"}')
+
+        # The job with the higher id starts first, so that neither the order of the stored records
+        # nor that in which retention holds the jobs is the order of their starts.
+        self.begin_jobs("aa", retryMs=0)
+        self.assertEqual(age(), 0)
+        first, second = self.take(G, 2)
+        wait_until(lambda: age() >= 2, "two seconds")
+        self.settle(G, "nack", [first])
+        start = time.monotonic()
+        wait_until(lambda: self.take(G), "the second attempt")
+        self.settle(G, "extend", [second])
+        self.assertGreaterEqual(age(), 2)
+        self.restart()
+        self.assertGreaterEqual(age(), 2)
+        self.call("PATCH", "b", {"keepSeconds": 1})
+        wait_until(lambda: self.call("GET", "b").get("heldEvents") == 2, "the held events")
+        self.assertGreaterEqual(age(), 2)
+        self.settle(G, "ack", [second])
+        self.assertLessEqual(age(), time.monotonic() - start + 0.1)
 
     def test_a_caller_sees_only_the_groups_of_its_buses(self):
         self.begin()

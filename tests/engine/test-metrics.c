@@ -163,7 +163,7 @@ test_every_error_has_a_reason (void)
     [HW_ERROR_QUOTA_EXCEEDED] = HW_REJECT_RATE,      [HW_ERROR_NO_SUCH_BUS] = HW_REJECT_UNAVAILABLE,
     [HW_ERROR_CLOSED] = HW_REJECT_UNAVAILABLE,       [HW_ERROR_NOT_OWNER] = HW_REJECT_FORBIDDEN,
     [HW_ERROR_NOT_AUTHORIZED] = HW_REJECT_FORBIDDEN, [HW_ERROR_UNAVAILABLE] = HW_REJECT_UNAVAILABLE,
-    [HW_ERROR_DENIED] = HW_REJECT_FORBIDDEN,         [HW_ERROR_BUS_FULL] = HW_REJECT_RATE,
+    [HW_ERROR_DENIED] = HW_REJECT_FORBIDDEN,         [HW_ERROR_BUS_FULL] = HW_REJECT_FULL,
   };
   g_autoptr (HwMetrics) metrics = hw_metrics_new ();
   g_autoptr (GError) foreign = g_error_new_literal (G_CONVERT_ERROR, 0, "not ours");
@@ -176,7 +176,8 @@ test_every_error_has_a_reason (void)
       hw_metrics_add (metrics, HW_METRIC_PUBLISH_REJECTED + hw_reject_reason_of (error), 1);
     }
   hw_metrics_add (metrics, HW_METRIC_PUBLISH_REJECTED + hw_reject_reason_of (foreign), 1);
-  g_assert_cmpint (get_value (metrics, "headway_publish_rejected_total", "rate"), ==, 3);
+  g_assert_cmpint (get_value (metrics, "headway_publish_rejected_total", "rate"), ==, 2);
+  g_assert_cmpint (get_value (metrics, "headway_publish_rejected_total", "full"), ==, 1);
   g_assert_cmpint (get_value (metrics, "headway_publish_rejected_total", "too_large"), ==, 1);
   g_assert_cmpint (get_value (metrics, "headway_publish_rejected_total", "forbidden"), ==, 3);
   g_assert_cmpint (get_value (metrics, "headway_publish_rejected_total", "unavailable"), ==, 3);

@@ -37,6 +37,7 @@ test_text_of_a_family (void)
                                        "headway_publish_rejected_total{reason=\"too_large\"} 0\n"
                                        "headway_publish_rejected_total{reason=\"rate\"} 7\n"
                                        "headway_publish_rejected_total{reason=\"unavailable\"} 0\n"
+                                       "headway_publish_rejected_total{reason=\"full\"} 0\n"
                                        "# HELP "));
   g_assert_nonnull (strstr (text->str, "\nheadway_buses 0\n"));
   g_assert_nonnull (strstr (text->str, "\nheadway_route_drops_total{subscriber=\"sse\",principal_"

@@ -292,6 +292,18 @@ hw_group_get_counts (const HwGroup *self, HwInstant now)
   };
 }
 
+gint64
+hw_group_get_oldest_running_ms (const HwGroup *self, HwInstant now)
+{
+  const HwJob *job = g_queue_peek_head (&self->jobs->leased);
+
+  /* Version 0.2 did not store when a job started. */
+  if (job == NULL || job->time_ms == 0)
+    return 0;
+  now = hw_log_get_time (self->groups->log, self->groups->tasks, now);
+  return MAX (now.real_us / 1000 - job->time_ms, 0);
+}
+
 HwGroupInfo
 hw_group_describe (const HwGroup *self, HwInstant now)
 {

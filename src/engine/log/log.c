@@ -766,6 +766,9 @@ hw_log_expire (HwLog *self, HwInstant now)
     expire_reserve (self);
   if (self->first_id > 0)
     hw_log_set_first (self, self->expired_id + 1);
+  /* The database of a cluster tells the size of a history only along with other news. */
+  if (hw_log_is_in_cluster (self) && self->first_id > self->last_id)
+    self->stored_bytes = 0;
 }
 
 gint64

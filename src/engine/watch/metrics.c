@@ -33,7 +33,7 @@ static const char *const event_kinds[] = {
 static const char *const rejects[] = {
   [HW_REJECT_INVALID] = "invalid",         [HW_REJECT_FORBIDDEN] = "forbidden",
   [HW_REJECT_TOO_LARGE] = "too_large",     [HW_REJECT_RATE] = "rate",
-  [HW_REJECT_UNAVAILABLE] = "unavailable",
+  [HW_REJECT_UNAVAILABLE] = "unavailable", [HW_REJECT_FULL] = "full",
 };
 static const char *const drops[] = {
   [HW_DROP_OVERSIZE] = "oversize",
@@ -295,6 +295,13 @@ static const HwMetricFamily families[] = {
     HW_METRIC_HANDLER_QUEUED,
     { NULL },
     "Events queued for handlers.",
+  },
+  {
+    "headway_absent_guards",
+    HW_METRIC_GAUGE,
+    HW_METRIC_ABSENT_GUARDS,
+    { NULL },
+    "Guards that are not running, so that their events wait or are denied.",
   },
   {
     "headway_publishes_undecided",
