@@ -296,6 +296,12 @@ class ContainerTest(Case):
                                                 ("access-rules=r = everyone fly b", '"fly"'), ("ticket-key-file=/missing", "ticket-key-file: /missing"))):
             self.assert_fails(self.start("--set", text, "--check-config", log=f"log{number}"), 1, words)
 
+    def test_a_huge_file_is_not_read_as_a_secret(self) -> None:
+        path = self.write("huge", "")
+        os.truncate(path, 2**20 + 1)
+        for number, option in enumerate(("--token-file", "--set=ticket-key-file")):
+            self.assert_fails(self.start(f"{option}={path}", log=f"log-{number}"), 1, path, "larger than 1 MiB")
+
     def test_a_given_token_is_used_followed_and_never_written(self) -> None:
         first, second = "a" * 20, "b" * 20
         path = self.write("secret", f"\ufeff{first}\r\n")
