@@ -8,6 +8,7 @@
 #include "daemon/daemon.h"
 #include "daemon/name-holder.h"
 #include "daemon/preflight.h"
+#include "daemon/recovery.h"
 #include "daemon/settings.h"
 #include "daemon/systemd.h"
 #include "daemon/user.h"
@@ -68,7 +69,7 @@ fail (const HwDaemonOptions *options, const GError *error, int status)
     hw_service_manager_is_present () || g_getenv ("DBUS_STARTER_ADDRESS") != NULL;
 
   hw_service_manager_tell_failure (error->message);
-  if (is_activated && options->has_dbus && !options->is_check)
+  if (is_activated && options->has_dbus && !hw_daemon_options_is_one_shot (options))
     refuse_waiting_calls (options, error);
   return status;
 }
@@ -133,12 +134,16 @@ run (int argc, char **argv)
       g_print ("headwayd %s\n", PACKAGE_VERSION);
       return 0;
     }
-  hw_service_manager_name_log (options.is_check);
+  hw_service_manager_name_log (hw_daemon_options_is_one_shot (&options));
   if (options.is_verbose)
     g_log_set_debug_enabled (TRUE);
 
   if (options.is_check)
     return check_settings (&options);
+  if (options.checked_backup != NULL)
+    return hw_recovery_check (options.checked_backup, &error) ? 0 : fail (&options, error, 1);
+  if (options.restored_file != NULL)
+    return hw_recovery_restore (&options, &error) ? 0 : fail (&options, error, 1);
 
   raise_descriptor_limit ();
   if (!hw_user_become_owner (&options, &error))

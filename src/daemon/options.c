@@ -37,7 +37,7 @@ choose_state_directory (HwDaemonOptions *self, GError **error)
 {
   g_autofree char *folder = directory_from ("STATE_DIRECTORY");
 
-  if (self->state_dir != NULL || self->is_version)
+  if (self->state_dir != NULL || self->is_version || self->checked_backup != NULL)
     return TRUE;
   if (folder == NULL)
     folder =
@@ -65,6 +65,20 @@ bad_usage (GError **error, const char *text)
 {
   g_set_error_literal (error, G_OPTION_ERROR, G_OPTION_ERROR_BAD_VALUE, text);
   return FALSE;
+}
+
+static gboolean
+check_restore (const HwDaemonOptions *self, GError **error)
+{
+  const char *tokens = self->restored_tokens;
+
+  if (self->is_check + (self->checked_backup != NULL) + (self->restored_file != NULL) > 1)
+    return bad_usage (error, _ ("use only one of --check-config, --check-backup and --restore"));
+  if (tokens != NULL && self->restored_file == NULL)
+    return bad_usage (error, _ ("--tokens can only be used with --restore"));
+  if (tokens != NULL && strcmp (tokens, "present") != 0 && strcmp (tokens, "backup") != 0)
+    return bad_usage (error, _ ("--tokens must be “present” or “backup”"));
+  return TRUE;
 }
 
 static gboolean
@@ -125,6 +139,12 @@ hw_daemon_options_parse (HwDaemonOptions *self, int *argc, char ***argv, GError 
       N_ ("Override a setting (repeatable)"), N_ ("KEY=VALUE") },
     { "check-config", 0, 0, G_OPTION_ARG_NONE, &self->is_check,
       N_ ("Check the settings, access rules and options, then exit"), NULL },
+    { "check-backup", 0, 0, G_OPTION_ARG_FILENAME, &self->checked_backup,
+      N_ ("Check the backup in FILE and show what it holds, then exit"), N_ ("FILE") },
+    { "restore", 0, 0, G_OPTION_ARG_FILENAME, &self->restored_file,
+      N_ ("Replace the database with the backup in FILE, then exit"), N_ ("FILE") },
+    { "tokens", 0, 0, G_OPTION_ARG_STRING, &self->restored_tokens,
+      N_ ("With --restore, keep the “present” tokens or those of the “backup”"), "present|backup" },
     { "http-address", 0, 0, G_OPTION_ARG_STRING_ARRAY, &self->http_addresses,
       N_ ("Listen for HTTP on HOST:PORT (repeatable; port 0 picks a free port)"),
       N_ ("HOST:PORT") },
@@ -167,12 +187,18 @@ hw_daemon_options_parse (HwDaemonOptions *self, int *argc, char ***argv, GError 
                    (*argv)[1]);
       is_good = FALSE;
     }
-  is_good = is_good && check (self, &raw, error);
+  is_good = is_good && check (self, &raw, error) && check_restore (self, error);
   g_free (raw.http_auth);
   g_free (raw.idle_exit);
   if (is_good)
     choose_runtime_paths (self);
   return is_good && choose_state_directory (self, error);
+}
+
+gboolean
+hw_daemon_options_is_one_shot (const HwDaemonOptions *self)
+{
+  return self->is_check || self->checked_backup != NULL || self->restored_file != NULL;
 }
 
 char *
@@ -215,6 +241,9 @@ hw_daemon_options_clear (HwDaemonOptions *self)
   g_free (self->http_socket);
   g_strfreev (self->settings.overrides);
   g_free (self->token_file);
+  g_free (self->checked_backup);
+  g_free (self->restored_file);
+  g_free (self->restored_tokens);
   g_free (self->state_parent);
   g_free (self->state_dir);
   g_free (self->runtime_dir);

@@ -21,6 +21,9 @@ typedef struct
   char *token_file;      /* nullable: `token` in the runtime directory */
   char **http_addresses; /* nullable: as the settings say */
   char *http_socket;     /* nullable: in the runtime directory */
+  char *checked_backup;  /* nullable: --check-backup */
+  char *restored_file;   /* nullable: --restore */
+  char *restored_tokens; /* nullable: --tokens, "present" or "backup" */
   char *state_dir;
   char *state_parent; /* nullable: where other machine ids may have their state */
   char *runtime_dir;
@@ -32,6 +35,8 @@ typedef struct
 gboolean hw_daemon_options_parse (HwDaemonOptions *self, int *argc, char ***argv, GError **error);
 void hw_daemon_options_clear (HwDaemonOptions *self);
 
+/* Whether headwayd only runs a check or a restore, and then exits. */
+gboolean hw_daemon_options_is_one_shot (const HwDaemonOptions *self);
 /* Returns: (transfer full) (nullable). */
 char *hw_daemon_options_dup_bus_address (const HwDaemonOptions *self, GError **error);
 /* Returns: (transfer full): the TCP addresses to listen on. */

@@ -26,8 +26,8 @@ switch_user (const HwDaemonOptions *options, const struct passwd *owner, gboolea
     return FALSE;
   if (!is_for_good)
     return setegid (owner->pw_gid) == 0 && seteuid (owner->pw_uid) == 0;
-  return make_runtime_dir (options->runtime_dir, owner) && setgid (owner->pw_gid) == 0 &&
-         setuid (owner->pw_uid) == 0;
+  return (options->restored_file != NULL || make_runtime_dir (options->runtime_dir, owner)) &&
+         setgid (owner->pw_gid) == 0 && setuid (owner->pw_uid) == 0;
 }
 
 static gboolean

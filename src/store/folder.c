@@ -238,6 +238,19 @@ hw_folder_flush (HwFolder *self, GError **error)
   return fsync (self->fd) == 0 || hw_set_io_error (error, errno, "cannot sync the state directory");
 }
 
+/* Deleting `lock` would have the same effect on the next start, but would also let another instance
+ * in. So it gets the serial number 0, and a stamp that matches no file. */
+gboolean
+hw_folder_mark_restored (HwFolder *self, GError **error)
+{
+  const guint64 words[N_WORDS] = { [WORD_STAMP] = G_MAXUINT64 };
+
+  if (pwrite (self->lock_fd, words, sizeof words, 0) != sizeof words ||
+      fdatasync (self->lock_fd) < 0)
+    return set_error (self, error);
+  return hw_folder_flush (self, error);
+}
+
 gboolean
 hw_folder_give_up_marks (HwFolder *self)
 {

@@ -50,6 +50,8 @@ void hw_folder_confirm (HwFolder *self, guint64 serial);
 void hw_folder_finish (HwFolder *self);
 /* Makes the renaming of a file permanent. */
 gboolean hw_folder_flush (HwFolder *self, GError **error);
+/* Tells the next start that the database is a restored backup, and syncs the folder. */
+gboolean hw_folder_mark_restored (HwFolder *self, GError **error);
 /* Tells the next start that ids are used above their marks. FALSE: the disk refuses that. */
 gboolean hw_folder_give_up_marks (HwFolder *self);
 

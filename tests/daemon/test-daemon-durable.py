@@ -189,7 +189,8 @@ class DurableTest(DurableCase):
         state = ".local/state/headway/" + read_text("/etc/machine-id").strip()
         daemon = self.run_daemon(state=state)
         environment = {**os.environ, "HOME": self.folder, "DBUS_SESSION_BUS_ADDRESS": self.message_bus.address,
-                       "PATH": os.path.dirname(os.environ["HEADWAY"]) + ":" + os.environ["PATH"]}
+                       "PATH": ":".join([*(os.path.dirname(os.environ[name]) for name in ("HEADWAY", "HEADWAYD")), os.environ["PATH"]]),
+                       "XDG_STATE_HOME": os.path.join(self.folder, ".local/state")}
         pages = "".join(read_text(os.path.join(os.path.dirname(__file__), "../../docs", name))
                         for name in ("idempotency.md", "values.md", "durable.md", "backups.md")).partition("## The system instance")[0]
         commands = "".join(re.findall(r"^```sh\n(.*?)^```$", pages, re.MULTILINE | re.DOTALL))

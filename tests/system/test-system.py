@@ -154,7 +154,9 @@ class SystemTest(container.Case):
         with open(os.path.join(SOURCE, "docs", "administration.md"), encoding="utf-8") as file:
             pages = file.read()
         with open(os.path.join(SOURCE, "docs", "backups.md"), encoding="utf-8") as file:
-            pages += file.read().partition("## The system instance")[2]
+            pages += file.read().partition("## The system instance")[2].partition("## A container")[0]
+        with open(os.path.join(SOURCE, "docs", "reference", "storage.md"), encoding="utf-8") as file:
+            pages += file.read().partition("### Copies of the state directory")[2]
         blocks = re.findall(r"^```sh\n(.*?)^```", pages, re.MULTILINE | re.DOTALL)[1:]
         self.assertGreater(len(blocks), 4)
         for block in blocks:
@@ -163,7 +165,7 @@ class SystemTest(container.Case):
         self.assertEqual(self.machine.run("stat --format=%a /var/backups/headway-*"), "600\n600\n")
 
     def test_9_the_restore_of_an_archive_brings_back_its_events_in_a_new_epoch(self) -> None:
-        with open(os.path.join(SOURCE, "docs", "backups.md"), encoding="utf-8") as file:
+        with open(os.path.join(SOURCE, "docs", "reference", "storage.md"), encoding="utf-8") as file:
             stop, pack, start = re.search(r"^(systemctl mask .*\n)(\(umask .*\n.*\n)(.*\n.*\n)```", file.read(), re.MULTILINE).groups()
         self.restart()
         self.machine.run("headway --system create packed --queue && headway --system pub packed t 1")
@@ -181,7 +183,7 @@ class SystemTest(container.Case):
         self.machine.run("headway --system create saved --queue && headway --system pub saved t 1 && headway --system backup /root/one.db")
         for backup, events in ("typo", ["1", "2"]), ("one", ["1"]):
             self.machine.run("headway --system pub saved t 2 && systemctl kill --signal=KILL headwayd")
-            self.machine.run(f"backup=/root/{backup}.db\n{restore}")
+            self.machine.run(f"set +e; backup=/root/{backup}.db\n{restore}")
             self.assertEqual(self.machine.try_run("headway --system log saved --data", "root").stdout.split(), events)
 
 

@@ -1,0 +1,147 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "daemon/recovery.h"
+
+#include "daemon/daemon.h"
+#include "daemon/user.h"
+#include "store/backup.h"
+#include "store/vfs.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <glib/gi18n.h>
+#include <unistd.h>
+
+#define TOKEN_PREFIX HW_TOKEN_RECORDS "/"
+
+static void
+print_contents (const HwBackup *backup)
+{
+  g_autoptr (GDateTime) newest =
+               backup->newest_us > 0
+                 ? g_date_time_new_from_unix_local (backup->newest_us / G_USEC_PER_SEC)
+                 : NULL;
+  g_autofree char *time = newest != NULL ? g_date_time_format (newest, "%F %T %Z") : NULL;
+  guint n_tokens = 0;
+
+  g_print (_ ("The backup is intact, and has format %d.\n"), (int) backup->format);
+  for (HwRecordIter at = { backup->counts, "" }; hw_record_iter_next (&at);)
+    g_print (_ ("Events of the durable bus %s: %s\n"), at.name, at.text);
+  if (time != NULL)
+    g_print (_ ("Newest event: %s\n"), time);
+  for (HwRecordIter at = { backup->records, TOKEN_PREFIX }; hw_record_iter_next (&at);)
+    n_tokens++;
+  g_print (_ ("Tokens: %u\n"), n_tokens);
+}
+
+gboolean
+hw_recovery_check (const char *path, GError **error)
+{
+  g_auto (HwBackup) backup = { 0 };
+
+  if (!hw_backup_check_alone (path, error) || !hw_backup_check (&backup, path, error))
+    {
+      g_prefix_error (error, "%s: ", path);
+      return FALSE;
+    }
+  print_contents (&backup);
+  return TRUE;
+}
+
+static gboolean
+check_same_tokens (HwRecords *saved, HwRecords *present, GError **error)
+{
+  g_autoptr (GString) lines = g_string_new (NULL);
+
+  for (HwRecordIter at = { saved, TOKEN_PREFIX }; hw_record_iter_next (&at);)
+    {
+      const char *text = g_tree_lookup (present, g_tree_node_key (at.node));
+
+      if (text == NULL)
+        g_string_append_printf (lines, _ ("  %s: only in the backup\n"), at.name);
+      else if (!g_str_equal (text, at.text))
+        g_string_append_printf (lines, _ ("  %s: different in the backup\n"), at.name);
+    }
+  for (HwRecordIter at = { present, TOKEN_PREFIX }; hw_record_iter_next (&at);)
+    if (g_tree_lookup (saved, g_tree_node_key (at.node)) == NULL)
+      g_string_append_printf (lines, _ ("  %s: only in the present database\n"), at.name);
+  if (lines->len == 0)
+    return TRUE;
+  g_set_error (error, G_IO_ERROR, G_IO_ERROR_FAILED,
+               _ ("the tokens have changed since the backup:\n%sadd --tokens=present to keep the "
+                  "present tokens, or --tokens=backup to return to those of the backup, including "
+                  "revoked ones"),
+               lines->str);
+  return FALSE;
+}
+
+/* @choice: (nullable): the value of --tokens. */
+static gboolean
+choose_tokens (HwBackup *backup, HwFolder *folder, const char *choice, GError **error)
+{
+  g_autoptr (HwRecords) present = NULL;
+
+  if (g_strcmp0 (choice, "backup") == 0)
+    return TRUE;
+  if (!hw_backup_read_present (folder, &present, error))
+    {
+      g_prefix_error (error, _ ("cannot read the tokens of the present database (use "
+                                "--tokens=backup to take those of the backup): "));
+      return FALSE;
+    }
+  if (choice == NULL)
+    return present == NULL || check_same_tokens (backup->records, present, error);
+  if (present == NULL)
+    present = hw_records_new ();
+  return hw_backup_put_records (backup, folder, TOKEN_PREFIX, present, error);
+}
+
+static gboolean
+restore_from (int fd, const HwDaemonOptions *options, GError **error)
+{
+  g_autoptr (HwFolder) folder = NULL;
+  g_auto (HwBackup) backup = { 0 };
+  g_autofree char *kept = NULL;
+  gboolean is_restored;
+
+  if (!hw_user_become_owner (options, error))
+    return FALSE;
+  folder = hw_folder_open (options->state_dir, 0, error);
+  if (folder == NULL)
+    return FALSE;
+  is_restored = hw_backup_stage (&backup, fd, folder, error) &&
+                choose_tokens (&backup, folder, options->restored_tokens, error) &&
+                hw_backup_install (folder, &kept, error);
+  hw_backup_discard (folder);
+  if (!is_restored)
+    return FALSE;
+  print_contents (&backup);
+  g_print (_ ("The backup was restored to %s.\n"), folder->path);
+  if (kept != NULL)
+    g_print (_ ("The previous database is kept as %s.\n"), kept);
+  return TRUE;
+}
+
+/* The file is opened first, because the owner of the state directory may be unable to read it. */
+gboolean
+hw_recovery_restore (const HwDaemonOptions *options, GError **error)
+{
+  const char *path = options->restored_file;
+  gboolean is_input = g_str_equal (path, "-");
+  int fd = is_input ? STDIN_FILENO : open (path, O_RDONLY | O_CLOEXEC);
+  gboolean is_restored = FALSE;
+
+  if (fd < 0)
+    hw_set_io_error (error, errno, "cannot open the file");
+  else if (isatty (fd))
+    g_set_error_literal (error, G_IO_ERROR, G_IO_ERROR_FAILED,
+                         _ ("expected a file or a pipe, not a terminal"));
+  else if (is_input || hw_backup_check_alone (path, error))
+    is_restored = restore_from (fd, options, error);
+  if (fd >= 0 && !is_input)
+    close (fd);
+  if (!is_restored)
+    g_prefix_error (error, "--restore=%s: ", path);
+  return is_restored;
+}
