@@ -74,8 +74,8 @@ check_restore (const HwDaemonOptions *self, GError **error)
 
   if (self->is_check + (self->checked_backup != NULL) + (self->restored_file != NULL) > 1)
     return bad_usage (error, _ ("use only one of --check-config, --check-backup and --restore"));
-  if (tokens != NULL && self->restored_file == NULL)
-    return bad_usage (error, _ ("--tokens can only be used with --restore"));
+  if ((tokens != NULL || self->allows_damage) && self->restored_file == NULL)
+    return bad_usage (error, _ ("--tokens and --allow-damage can only be used with --restore"));
   if (tokens != NULL && strcmp (tokens, "present") != 0 && strcmp (tokens, "backup") != 0)
     return bad_usage (error, _ ("--tokens must be “present” or “backup”"));
   return TRUE;
@@ -145,6 +145,8 @@ hw_daemon_options_parse (HwDaemonOptions *self, int *argc, char ***argv, GError 
       N_ ("Replace the database with the backup in FILE, then exit"), N_ ("FILE") },
     { "tokens", 0, 0, G_OPTION_ARG_STRING, &self->restored_tokens,
       N_ ("With --restore, keep the “present” tokens or those of the “backup”"), "present|backup" },
+    { "allow-damage", 0, 0, G_OPTION_ARG_NONE, &self->allows_damage,
+      N_ ("With --restore, accept a backup in which some events are damaged"), NULL },
     { "http-address", 0, 0, G_OPTION_ARG_STRING_ARRAY, &self->http_addresses,
       N_ ("Listen for HTTP on HOST:PORT (repeatable; port 0 picks a free port)"),
       N_ ("HOST:PORT") },

@@ -24,6 +24,7 @@ typedef struct
   char *checked_backup;  /* nullable: --check-backup */
   char *restored_file;   /* nullable: --restore */
   char *restored_tokens; /* nullable: --tokens, "present" or "backup" */
+  gboolean allows_damage;
   char *state_dir;
   char *state_parent; /* nullable: where other machine ids may have their state */
   char *runtime_dir;

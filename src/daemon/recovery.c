@@ -25,7 +25,11 @@ print_contents (const HwBackup *backup)
   g_autofree char *time = newest != NULL ? g_date_time_format (newest, "%F %T %Z") : NULL;
   guint n_tokens = 0;
 
-  g_print (_ ("The backup is intact, and has format %d.\n"), (int) backup->format);
+  if (backup->n_damaged > 0)
+    g_print (_ ("The backup has format %d. Its damaged events are lost, and not counted here.\n"),
+             (int) backup->format);
+  else
+    g_print (_ ("The backup is intact, and has format %d.\n"), (int) backup->format);
   for (HwRecordIter at = { backup->counts, "" }; hw_record_iter_next (&at);)
     g_print (_ ("Events of the durable bus %s: %s\n"), at.name, at.text);
   if (time != NULL)
@@ -35,12 +39,24 @@ print_contents (const HwBackup *backup)
   g_print (_ ("Tokens: %u\n"), n_tokens);
 }
 
+/* A database that has damaged events passes them on to each of its backups. */
+static gboolean
+check_events (const HwBackup *backup, GError **error)
+{
+  if (backup->n_damaged > 0)
+    g_set_error_literal (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA,
+                         _ ("the file is damaged (events have a wrong checksum); to restore the "
+                            "rest of it, use --restore with --allow-damage"));
+  return backup->n_damaged == 0;
+}
+
 gboolean
 hw_recovery_check (const char *path, GError **error)
 {
   g_auto (HwBackup) backup = { 0 };
 
-  if (!hw_backup_check_alone (path, error) || !hw_backup_check (&backup, path, error))
+  if (!hw_backup_check_alone (path, error) || !hw_backup_check (&backup, path, error) ||
+      !check_events (&backup, error))
     {
       g_prefix_error (error, "%s: ", path);
       return FALSE;
@@ -76,6 +92,22 @@ check_same_tokens (HwRecords *saved, HwRecords *present, GError **error)
   return FALSE;
 }
 
+/* Fails if a token of the backup may have been revoked in a transaction that the database lacks.
+ * @present: (nullable). */
+static gboolean
+check_current (HwRecords *saved, HwRecords *present, const HwFolder *folder, GError **error)
+{
+  guint64 serial = present != NULL ? hw_records_get_number (present, HW_RECORD_SERIAL) : 0;
+
+  if (serial >= folder->serial || !hw_record_iter_next (&(HwRecordIter){ saved, TOKEN_PREFIX }))
+    return TRUE;
+  g_set_error_literal (error, G_IO_ERROR, G_IO_ERROR_FAILED,
+                       _ ("the present database is missing or was not closed cleanly, so tokens "
+                          "may have been revoked since the backup; add --tokens=backup, and then "
+                          "check “headway token list”"));
+  return FALSE;
+}
+
 /* @choice: (nullable): the value of --tokens. */
 static gboolean
 choose_tokens (HwBackup *backup, HwFolder *folder, const char *choice, GError **error)
@@ -91,7 +123,8 @@ choose_tokens (HwBackup *backup, HwFolder *folder, const char *choice, GError **
       return FALSE;
     }
   if (choice == NULL)
-    return present == NULL || check_same_tokens (backup->records, present, error);
+    return (present == NULL || check_same_tokens (backup->records, present, error)) &&
+           check_current (backup->records, present, folder, error);
   if (present == NULL)
     present = hw_records_new ();
   return hw_backup_put_records (backup, folder, TOKEN_PREFIX, present, error);
@@ -111,6 +144,7 @@ restore_from (int fd, const HwDaemonOptions *options, GError **error)
   if (folder == NULL)
     return FALSE;
   is_restored = hw_backup_stage (&backup, fd, folder, error) &&
+                (options->allows_damage || check_events (&backup, error)) &&
                 choose_tokens (&backup, folder, options->restored_tokens, error) &&
                 hw_backup_install (folder, &kept, error);
   hw_backup_discard (folder);

@@ -220,8 +220,9 @@ check_rows (HwBackup *self, Connection *file, HwRecords *by_log, GError **error)
       g_autoptr (GArray) rows = hw_rows_new ();
 
       if (!hw_sqlite_take_row (statement, rows))
-        return set_damaged (file, "events have a wrong checksum", error);
-      count_row (self, &g_array_index (rows, HwRow, 0), by_log);
+        self->n_damaged++;
+      else
+        count_row (self, &g_array_index (rows, HwRow, 0), by_log);
     }
   return check_code (file, code, error);
 }
@@ -255,7 +256,10 @@ check_arrivals (HwBackup *self, Connection *file, HwRecords *by_log, GError **er
 
       if (!hw_sqlite_take_arrival (statement, arrivals) ||
           !hw_arrival_parse (&g_array_index (arrivals, HwArrival, 0), rows))
-        return set_damaged (file, "events have a wrong checksum", error);
+        {
+          self->n_damaged++;
+          continue;
+        }
       for (guint i = 0; i < rows->len; i++)
         if (!is_filed (lookup, &g_array_index (rows, HwRow, i)))
           count_row (self, &g_array_index (rows, HwRow, i), by_log);

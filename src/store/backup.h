@@ -9,13 +9,14 @@
 
 G_BEGIN_DECLS
 
-/* What an intact backup holds. The caller embeds this struct. */
+/* What a backup holds. The caller embeds this struct. */
 typedef struct
 {
   gint64 format;
   HwRecords *records; /* owned */
   HwRecords *counts;  /* owned: name of a durable bus → number of its events */
   gint64 newest_us;   /* the time of the newest event, since 1970; 0: there is none */
+  guint n_damaged;    /* rows of events with a wrong checksum, which `counts` leaves out */
 } HwBackup;
 
 void hw_backup_clear (HwBackup *self);

@@ -189,6 +189,7 @@ class Restoring(RestoreCase):
         self.state.mkdir()
         for options in (
             ["--tokens=present"],
+            ["--allow-damage"],
             ["--restore=a", "--tokens=both"],
             ["--restore=a", "--check-backup=a"],
             ["--restore=a", "--check-config"],
@@ -262,6 +263,20 @@ class BadFiles(RestoreCase):
                 flipped = bytes([whole[offset] ^ 4])
                 self.backup.write_bytes(whole[:offset] + flipped + whole[offset + 1 :])
                 self.assert_bad_backup("the file is damaged")
+
+    def test_the_rest_of_a_backup_with_damaged_events_is_restored_on_request(self) -> None:
+        self.prepare()
+        self.launch()
+        self.headway("create", "other", "--storage=durable")
+        self.headway("pub", "other", "spoilt", "1")
+        self.assert_clean(self.daemon)
+        self.backup.write_bytes(self.database.read_bytes().replace(b'"spoilt"', b'"spoils"'))
+        self.assert_bad_backup("--allow-damage")
+        text = self.restore("--allow-damage")
+        self.assertRegex(text, r"(?s)damaged events are lost.* orders: 2\n.* other: 0\n")
+        self.launch()
+        self.assertEqual(self.read_events(), [1, 2])
+        self.assertEqual(self.get("/bus/other/log?after=0")["events"], [])
 
     def test_damage_is_found_in_staged_events(self) -> None:
         self.prepare(signal.SIGKILL)
@@ -386,6 +401,14 @@ class Tokens(RestoreCase):
         self.assertEqual(self.list_valid(), {"same", "revoked", "renewed"})
         self.assert_clean(self.daemon)
         self.restore()
+
+    def test_a_database_that_has_lost_the_changes_needs_a_choice_too(self) -> None:
+        self.database.write_bytes(self.backup.read_bytes())
+        os.unlink(f"{self.database}-wal")
+        self.assert_unchanged("may have been revoked", f"--restore={self.backup}")
+        self.database.unlink()
+        self.assert_unchanged("may have been revoked", f"--restore={self.backup}")
+        self.restore("--tokens=backup")
 
     def test_tokens_that_cannot_be_read_need_a_choice_too(self) -> None:
         self.database.write_bytes(b"text" * PAGE)

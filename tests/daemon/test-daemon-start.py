@@ -37,6 +37,7 @@ IS_LONG = "HEADWAY_LONG" in os.environ
 LONG_DRAIN = "drain-window-ms=3600000\n"  # a stop that waits for it hangs
 OPTIONS = ("--session", "--system", "--bus-address", "--config", "--http-address", "--http-socket", "--no-dbus", "--no-http", "--http-auth", "--state-dir",
            "--set", "--token-file", "--runtime-dir", "--idle-exit", "--replace", "--check-config", "--check-backup", "--restore", "--tokens",
+           "--allow-damage",
            "--verbose", "--version", "--help")
 # Makes of a listening socket, descriptor 3, one that systemd has passed, and becomes headwayd.
 ACTIVATE = "import os, sys; os.environ['LISTEN_PID'] = str(os.getpid()); os.execv(sys.argv[1], sys.argv[1:])"
