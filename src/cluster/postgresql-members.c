@@ -323,7 +323,7 @@ hw_cluster_answer_members (HwCluster *self, const PGresult *result, const GError
   GQueue *active = &self->machine.active;
   HwMember *first = NULL;
 
-  if (self->asked == HW_QUERY_SHARED_READ || self->asked == HW_QUERY_SHARED_WRITE)
+  if (self->asked >= HW_QUERY_SHARED_FOLLOW)
     answer_calls (self, result);
   else
     answer_member (self, self->askers[0], result, refusal);
