@@ -46,6 +46,7 @@ bench:
 	@scripts/bench.sh
 
 lint:
+	@scripts/require-node.sh
 	@scripts/install-packages.sh build check check-all
 	@scripts/install-npm.sh
 	@scripts/run-tests.py $$(scripts/list-tests.py --lint)
@@ -72,6 +73,7 @@ deb:
 
 # The clients of src/clients, in build/packages.
 packages:
+	@scripts/require-node.sh
 	@scripts/install-packages.sh packages
 	@scripts/packages.sh
 

@@ -10,6 +10,7 @@ cd "$(dirname "$0")/.."
 if [[ ${1:-} == --all ]]; then
     shift
     selection=--check-all
+    scripts/require-node.sh
     # Changing this compiles everything again, so `make check` uses the folder as the demo has left it.
     export WERROR=true
     scripts/install-packages.sh build check check-all packages docs

@@ -4,6 +4,7 @@
 # another form.
 set -euo pipefail
 cd "$(dirname "$0")/.."
+scripts/require-node.sh
 scripts/install-packages.sh format
 scripts/install-npm.sh tests/clients
 status=0

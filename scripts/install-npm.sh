@@ -32,11 +32,6 @@ install()
 {
     cmp -s package-lock.json "$mark" && return
 
-    if ! command -v npm > /dev/null; then
-        echo "install-npm: npm is missing (packages nodejs and npm)" >&2
-        return 1
-    fi
-
     # Two checks at the same time are one too many for npm.
     exec 9< package.json
     flock 9
@@ -52,6 +47,7 @@ install()
     cp package-lock.json "$mark"
 }
 
+scripts/require-node.sh
 is_update=false
 if [[ ${1:-} == --update ]]; then
     is_update=true

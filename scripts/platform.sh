@@ -1,11 +1,14 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
-# platform.sh [--fresh] SUITE[-LABEL] COMMAND...
+# platform.sh [--fresh] [--no-node] SUITE[-LABEL] COMMAND...
 #
 # Runs a command as root in a release of Debian, such as trixie or sid, in a copy of the sources as they are. That
 # system is created on first use, with its updates, from the package sources of this machine's apt. It is kept with its
 # build folders in $HEADWAY_PLATFORMS/SUITE, by default below /var/cache/headway-platforms. --fresh creates it anew.
 # A label names a further system of the same release.
+#
+# The node and npm of this machine are available inside, unless --no-node is given. They must be a build that needs no
+# libraries beyond those of the compiler, such as that of nodejs.org.
 set -euo pipefail
 self=$(realpath "$0")
 cd "$(dirname "$self")/.."
@@ -46,7 +49,7 @@ create_root()
     # The rename at the end keeps an interrupted run from leaving half a system.
     rm -rf --one-file-system "$root.new"
     mkdir -m 755 "$root.new"
-    unshare --mount mmdebstrap --variant=apt --include=ca-certificates,make \
+    unshare --mount mmdebstrap --variant=apt --include=ca-certificates,libatomic1,make \
         --aptopt="$settings Acquire::Languages \"none\";" --dpkgopt=force-unsafe-io \
         "$suite" "$root.new" - <<< "$sources" > "$root.log" 2>&1 ||
         fail "cannot create Debian $suite: $(tail -n 15 "$root.log")"
@@ -69,6 +72,16 @@ copy_sources()
     cp --remove-destination /etc/hosts /etc/resolv.conf "$root/etc"
 }
 
+# Adds the options of bubblewrap to `mounts`. Without these mounts the links lead nowhere, so the system has no Node.js.
+share_node()
+{
+    [[ -n $HEADWAY_NODE && -n $HEADWAY_NPM ]] || return 0
+    mounts+=(--tmpfs /opt/node --ro-bind "$HEADWAY_NODE" /opt/node/node --ro-bind "${HEADWAY_NPM%/bin/*}" /opt/node/npm)
+    ln -sf /opt/node/node "$root/usr/local/bin/node"
+    ln -sf /opt/node/npm/bin/npm-cli.js "$root/usr/local/bin/npm"
+    ln -sf /opt/node/npm/bin/npx-cli.js "$root/usr/local/bin/npx"
+}
+
 # Some tests need a user namespace, which the kernel refuses in a plain chroot. Others change the settings of their own
 # network namespace, so they get a /proc without the read-only parts of bubblewrap's. A user manager of systemd needs
 # a control group of its own, and the test of a hanging file system needs FUSE.
@@ -79,7 +92,7 @@ enter_root()
         [[ ! -v $name ]] || passed+=("$name=${!name}")
     done
     bwrap --bind "$root" / --dev /dev --perms 1777 --tmpfs /dev/shm --ro-bind /sys /sys --tmpfs /run \
-        --bind-try /sys/fs/cgroup /sys/fs/cgroup --dev-bind-try /dev/fuse /dev/fuse \
+        --bind-try /sys/fs/cgroup /sys/fs/cgroup --dev-bind-try /dev/fuse /dev/fuse "${mounts[@]}" \
         --unshare-pid --unshare-ipc --cap-add ALL --die-with-parent --chdir /src/headway \
         /usr/bin/env --ignore-environment PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin HOME=/root \
         USER=root LANG=C.UTF-8 NODE_EXTRA_CA_CERTS=/etc/ssl/certs/ca-certificates.crt "${passed[@]}" \
@@ -88,17 +101,25 @@ enter_root()
 
 main()
 {
-    local arguments=("$@") is_fresh=false folder=${HEADWAY_PLATFORMS:-/var/cache/headway-platforms}
+    local arguments=("$@") is_fresh=false has_node=true mounts=() folder=${HEADWAY_PLATFORMS:-/var/cache/headway-platforms}
     if [[ ${1:-} == --fresh ]]; then
         is_fresh=true
         shift
     fi
-    [[ $# -ge 2 ]] || fail "usage: platform.sh [--fresh] SUITE[-LABEL] COMMAND..."
+    if [[ ${1:-} == --no-node ]]; then
+        has_node=false
+        shift
+    fi
+    [[ $# -ge 2 ]] || fail "usage: platform.sh [--fresh] [--no-node] SUITE[-LABEL] COMMAND..."
     [[ $1 =~ ^[a-z]+(-[a-z0-9]+)?$ ]] || fail "\"$1\" is no release of Debian; expected a name such as bookworm, trixie or sid"
     command -v apt-get > /dev/null || fail "this needs a machine with Debian's apt"
+    # sudo replaces PATH, so these are looked up before.
+    HEADWAY_NODE=${HEADWAY_NODE-$(node --print process.execPath 2> /dev/null || true)}
+    HEADWAY_NPM=${HEADWAY_NPM-$(realpath -eq "$(command -v npm)" | grep '/bin/npm-cli\.js$' || true)}
+    export HEADWAY_NODE HEADWAY_NPM
     if [[ $(id -u) -ne 0 ]]; then
         command -v sudo > /dev/null || fail "this needs root or sudo"
-        exec sudo --preserve-env=CI,DEB_BUILD_OPTIONS,HEADWAY_PLATFORMS "$self" "${arguments[@]}"
+        exec sudo --preserve-env=CI,DEB_BUILD_OPTIONS,HEADWAY_NODE,HEADWAY_NPM,HEADWAY_PLATFORMS "$self" "${arguments[@]}"
     fi
     scripts/install-packages.sh platform
 
@@ -119,6 +140,7 @@ main()
     fi
     [[ -d $root ]] || create_root
     copy_sources
+    if $has_node; then share_node; fi
     enter_root "${@:2}"
 }
 

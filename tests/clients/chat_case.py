@@ -5,7 +5,7 @@ import os
 import harness
 import servers
 from browser import SITE_NAME
-from site_case import BROWSER_MODULE, ROOT, SiteCase, changed, example
+from site_case import BROWSER_MODULE, ROOT, SiteCase, changed, example, make_path
 
 CHAT = ROOT / "docs/examples/chat"
 
@@ -55,8 +55,7 @@ class ChatCase(TwoMachines, SiteCase):
             arguments=[f"--set={name}={value}" for name, value in settings.items()]
         )
         self.folder = self.headwayd.folder
-        path = f'{os.path.dirname(os.environ["HEADWAY"])}:/usr/bin:{os.environ["PATH"]}'
-        self.environment = dict(self.headwayd.environment, PATH=path)
+        self.environment = dict(self.headwayd.environment, PATH=make_path(self.folder))
 
     def start_chat(self, changes=None):
         self.shell(commands("group create"))

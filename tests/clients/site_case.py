@@ -2,6 +2,7 @@
 """A test that builds a web site from the examples of the manual, and visits it in a browser."""
 import contextlib
 import json
+import os
 import pathlib
 import re
 import socket
@@ -32,6 +33,14 @@ def example(language, part="", changes=None, page="web.md"):
 def is_listening(port):
     with socket.socket() as probe:
         return probe.connect_ex(("127.0.0.1", port)) == 0
+
+
+def make_path(folder):
+    """Returns a PATH with Debian's Python, but not with the old Node.js that may be beside it."""
+    programs = pathlib.Path(folder, "interpreters")
+    programs.mkdir()
+    (programs / "python3").symlink_to("/usr/bin/python3")
+    return f'{os.path.dirname(os.environ["HEADWAY"])}:{programs}:{os.environ["PATH"]}'
 
 
 class SiteCase(BrowserCase):

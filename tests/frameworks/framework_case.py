@@ -7,7 +7,7 @@ import shutil
 import chromium
 import harness
 from browser import SITE_NAME
-from site_case import ROOT, SiteCase, changed
+from site_case import ROOT, SiteCase, changed, make_path
 from support import require
 
 EXAMPLES = ROOT / "docs/examples"
@@ -20,8 +20,7 @@ class FrameworkCase(SiteCase):
     def setUp(self):
         self.headwayd = self.daemon(arguments=[f"--set=http-host-names={SITE_NAME}"])
         self.folder = self.headwayd.folder
-        path = f'{os.path.dirname(os.environ["HEADWAY"])}:/usr/bin:{os.environ["PATH"]}'
-        self.environment = dict(self.headwayd.environment, PATH=path)
+        self.environment = dict(self.headwayd.environment, PATH=make_path(self.folder))
         self.site_port, self.app_port = harness.free_port(), harness.free_port()
         self.changes = {
             "8787": self.headwayd.port,

@@ -374,6 +374,22 @@ class Running(Project):
         self.assertRegex(self.call("make", "check").stdout, r"\n3 passed, 0 failed\n$")
         self.assertEqual((self.root / "installed").read_text(), "build check\n")
 
+    def test_targets_that_need_node_say_so_before_they_install_anything(self):
+        self.write("old/node", "#!/bin/sh\necho v20.19.2\n")
+        (self.root / "old/node").chmod(0o755)
+        (self.root / "bare").mkdir()
+        for name in "bash", "dirname", "make":
+            (self.root / "bare" / name).symlink_to(shutil.which(name))
+        for path, problem in (
+            (f"{self.root}/old:{self.root}/bare", "old/node is v20.19.2"),
+            (f"{self.root}/bare", "no node in PATH"),
+        ):
+            for goal in "check-all", "format", "lint", "packages":
+                done = self.call("make", goal, PATH=path)
+                self.assertEqual(done.returncode, 2)
+                self.assertRegex(done.stderr, f"needs Node.js 26 or later .*{problem}")
+        self.assertFalse((self.root / "installed").exists())
+
     def test_ci_runs_each_program_once_in_each_build_and_counts_all(self):
         for name in USUAL:
             note = f'echo "${{PWD##*/}}/{name}$HEADWAY_RESULTS" >> ../runs'

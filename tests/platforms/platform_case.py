@@ -23,10 +23,11 @@ class PlatformCase(unittest.TestCase):
     def setUpClass(cls):
         subprocess.run([PLATFORM, "--fresh", cls.system, "true"], stdout=2, check=True)
 
-    def shell(self, script, status=0):
+    def shell(self, script, status=0, has_node=False):
         """Returns the output. CI=true makes warnings and skipped tests fail."""
+        options = [] if has_node else ["--no-node"]
         done = subprocess.run(
-            [PLATFORM, self.system, "env", "CI=true", "bash", "-ec", script],
+            [PLATFORM, *options, self.system, "env", "CI=true", "bash", "-ec", script],
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
             text=True,
@@ -41,8 +42,8 @@ class PlatformCase(unittest.TestCase):
         output = self.shell(f"XDG_RUNTIME_DIR=$(mktemp -d) dbus-run-session sh -c '{session}'")
         self.assertIn("7", output.splitlines())
 
-    def assert_tests_pass(self, script):
-        output = self.shell(script)
+    def assert_tests_pass(self, script, has_node=False):
+        output = self.shell(script, has_node=has_node)
         self.assertRegex(output, r"(?m)^[1-9]\d* passed, 0 failed")
         diagnose("\n".join(re.findall(r"(?m)^(?:skipped: |\d+ passed, ).*", output)))
         for line in re.findall(r"(?m)^repeated: (.*)", output):

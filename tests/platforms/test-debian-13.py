@@ -10,7 +10,7 @@ class Debian13(ReadmeChecks, PlatformCase):
 
     def test_5_check_all(self):
         """Debian 12 has no such case, because `.ci/run` runs `make check-all` on that release."""
-        self.assert_tests_pass(f"{self.with_results} make check-all")
+        self.assert_tests_pass(f"{self.with_results} make check-all", has_node=True)
 
 
 if __name__ == "__main__":

@@ -20,7 +20,6 @@ import unittest
 
 IS_SANITIZED = "HEADWAY_SANITIZED" in os.environ
 CLIENTS = pathlib.Path(__file__).parents[1] / "clients"
-NODE_MAJOR = 18
 
 
 def find_program(name):
@@ -49,12 +48,15 @@ def check_faketime():
     return missing("preloading") or unless(faketime_library(), "libfaketime is missing")
 
 
+def check_node():
+    script = CLIENTS.parents[1] / "scripts/require-node.sh"
+    status = subprocess.run([script], capture_output=True).returncode
+    return unless(status == 0, "Node.js 26 or later with npm is missing")
+
+
 def check_npm_packages():
     if reason := missing("node"):
         return reason
-    version = subprocess.check_output(["node", "--version"], text=True)
-    if int(version.removeprefix("v").partition(".")[0]) < NODE_MAJOR:
-        return f"node {NODE_MAJOR} or later is missing"
     installed, wanted = CLIENTS / "node_modules/.headway-lock", CLIENTS / "package-lock.json"
     is_current = installed.exists() and installed.read_bytes() == wanted.read_bytes()
     return unless(is_current, "a package of scripts/install-npm.sh is missing")
@@ -68,6 +70,7 @@ def check_vala_bindings():
 CONDITIONS = {
     "libfaketime": check_faketime,
     "mount namespace": lambda: check_namespace("mount"),
+    "node": check_node,
     "npm packages": check_npm_packages,
     # The library of a sanitizer must be loaded first.
     "preloading": lambda: unless(not IS_SANITIZED, "only with a build that has no sanitizer"),
