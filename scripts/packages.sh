@@ -31,8 +31,6 @@ build_node()
     local source=$root/src/clients/node
     "$root/scripts/install-npm.sh" src/clients/node
     "$source/node_modules/.bin/tsc" --project "$source" --noCheck --outDir "$scratch/node/dist"
-    "$source/node_modules/.bin/tsc" --project "$source/tsconfig.cjs.json" --noCheck --outDir "$scratch/node/dist/cjs"
-    echo '{"type": "commonjs"}' > "$scratch/node/dist/cjs/package.json"
     cp "$source"/{package.json,README.md} "$root/COPYING" "$scratch/node"
     rm -f "$output"/headway-client-*.tgz
     (cd "$scratch/node" && npm pack --ignore-scripts --loglevel=warn --no-update-notifier --pack-destination "$output" > "$scratch/name")

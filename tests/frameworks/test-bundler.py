@@ -32,5 +32,5 @@ class Bundles(BlockedCase):
 
 
 if __name__ == "__main__":
-    require("node", "npm", f"{MODULES}/.headway-lock")
+    require("node", f"{MODULES}/.headway-lock")
     rig.main()

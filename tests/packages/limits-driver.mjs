@@ -1,13 +1,8 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 // Takes one action of test-limits.py with the Node.js package, and prints its outcome.
-import { setImmediate } from 'node:timers/promises';
-
 import { Client, HeadwayError } from 'headway-client';
 
 import { subscribe } from './node_modules/headway-client/dist/browser.js';
-import { FastConnection } from './node_modules/headway-client/dist/fast-connection.js';
-import { Codec } from './node_modules/headway-client/dist/json.js';
-import { Transport } from './node_modules/headway-client/dist/transport.js';
 
 const [action, argument] = process.argv.slice(2);
 const client = new Client({ retryMs: 0 });
@@ -18,13 +13,6 @@ async function readFirst(events) {
 
 function* repeat(event) {
   for (;;) yield event;
-}
-
-/** A worker uses this connection only after many quick answers. */
-async function take() {
-  const connection = new FastConnection(new Transport({}, new Codec(true, () => {})));
-  for (; !connection.isDue; await setImmediate()) connection.noteAnswer(true);
-  return connection.post('/take', '{}');
 }
 
 async function share() {
@@ -40,7 +28,6 @@ const actions = {
   page: () => readFirst(subscribe(`${process.env.HEADWAY_ADDRESS}/bus/b/events`)),
   batch: () => client.publishMany('b', repeat({ topic: 't', data: 'x'.repeat(argument) })),
   trust: () => new Client({ caFile: argument }),
-  take,
   share,
 };
 

@@ -269,10 +269,9 @@ export async function theOptionSignalExcusesOnlyAFailureThatAStopCanCause(bus) {
 export async function callsWorkWithMockTimers(bus) {
   const { mock } = await import('node:test');
   await fill(bus, [1]);
-  // Node.js 18 has them only in its last versions.
-  mock.timers?.enable();
+  mock.timers.enable();
   assert.equal(await client.cancelJobs(bus, { all: true }), 1);
-  mock.timers?.reset();
+  mock.timers.reset();
 }
 
 export async function aBusCanExpire(bus) {

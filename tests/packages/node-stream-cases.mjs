@@ -7,6 +7,7 @@ import { readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { queryObjects } from 'node:v8';
 
 import { subscribe } from 'headway-client/browser';
 
@@ -194,15 +195,13 @@ export async function aQuietSubscriptionCanBeEnded(bus) {
   assert.deepEqual([proxy.requests.length, warnings], [8, []]);
 }
 
-// The fetch() of Node.js 18 in Debian 12 does this after a garbage collection.
-export async function aPageEndsAlthoughFetchIgnoresItsSignal(bus) {
+export async function aPageEndsAfterAGarbageCollection(bus) {
   const { proxy, url } = await setUp(bus, 1);
-  const { fetch } = globalThis;
-  globalThis.fetch = (target, options) => fetch(target, { ...options, signal: undefined });
   const open = subscribe(url, { after: 0 });
   await take(open);
   const waiting = open.next();
   await untilSubscribers(bus, 1);
+  queryObjects(Request); // collects the garbage
   assert.deepEqual([await open.return(), await waiting], [DONE, DONE]);
   await untilSubscribers(bus, 0);
 
@@ -210,8 +209,8 @@ export async function aPageEndsAlthoughFetchIgnoresItsSignal(bus) {
   const unanswered = subscribe(url);
   const first = unanswered.next();
   const response = await arrival;
+  queryObjects(Request);
   assert.deepEqual([await unanswered.return(), await first], [DONE, DONE]);
-  response.writeHead(200, STREAM).flushHeaders();
   await until(() => response.destroyed);
 }
 

@@ -9,7 +9,6 @@ import hashlib
 import os
 import shutil
 import subprocess
-import tarfile
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
@@ -43,9 +42,9 @@ def install(tarballs, folder):
 
 @functools.cache
 def built(parent=None):
-    """Returns a folder with the tarballs of the package and its dependencies, an installation of
-    them, and the .mjs files of the tests. It is in the build folder, so that test programs share
-    this work until a source changes.
+    """Returns a folder with the tarball of the package, an installation of it, and the .mjs files
+    of the tests. It is in the build folder, so that test programs share this work until a source
+    changes.
     """
     folder = os.path.abspath(os.path.join(parent or os.environ["G_TEST_BUILDDIR"], "node-package"))
     scripts = glob.glob(f"{glob.escape(HERE)}/*.mjs")
@@ -68,8 +67,6 @@ def built(parent=None):
         if not os.path.exists(stamp):
             shutil.rmtree(folder, ignore_errors=True)
             run(PACK, folder, "node")
-            with tarfile.open(f"{folder}/undici.tgz", "w:gz", compresslevel=1) as tarball:
-                tarball.add(f"{SOURCE}/node_modules/undici", "package")
             install(folder, folder)
             for script in scripts:
                 shutil.copy(script, folder)

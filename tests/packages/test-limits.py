@@ -64,6 +64,7 @@ class Client(rig.Case):
     """The cases for every client. Each subclass says how to run one."""
 
     decompresses = True
+    reserved = 0  # bytes that count against the limit, although the client does not use them
     variables: dict[str, str] = {}
 
     def command(self, action: str, *arguments: str) -> list[str]:
@@ -92,7 +93,12 @@ class Client(rig.Case):
     def run_client(self, *action: str, cap: int = SMALL_CAP) -> str:
         environment = {**rig.Daemon(self.folder).environment, **self.locate()}
         # AddressSanitizer reserves terabytes.
-        limits = ["prlimit", "--core=0", "--cpu=60", f"--data={-1 if IS_SANITIZED else cap}"]
+        limits = [
+            "prlimit",
+            "--core=0",
+            "--cpu=60",
+            f"--data={-1 if IS_SANITIZED else cap + self.reserved}",
+        ]
         done = subprocess.run(
             limits + self.command(*action),
             env=environment,
@@ -269,8 +275,9 @@ class ProxiedAsyncio(Proxied, Asyncio):
     pass
 
 
-@needs("node", "npm")
+@needs("node")
 class Node(Package):
+    reserved = 512 * MIB  # V8 maps this for compiled code
     decompresses = False
     test_endless_results_of_shared_batches_are_refused = (
         Asyncio.test_endless_results_of_shared_batches_are_refused
@@ -279,10 +286,6 @@ class Node(Package):
 
     def command(self, *action: str) -> list[str]:
         return ["node", f"{node_package.built()}/limits-driver.mjs", *action]
-
-    def test_the_connection_of_a_busy_worker(self) -> None:
-        self.check("take", endless(head(400, JSON) + REFUSAL), "has been read")
-        self.check("take", endless(head(200, JSON)), "larger than 256 MiB", LARGE_CAP)
 
     def test_the_browser_module(self) -> None:
         self.check("page", endless(head(400, JSON) + REFUSAL), "has been read")
@@ -293,6 +296,7 @@ class Node(Package):
 @needs("module:gi")
 @unittest.skipUnless("GI_TYPELIB_PATH" in os.environ, "only with a build that has the bindings")
 class Library(rig.Case):
+    reserved = 0
     serve, run_client, locate, variables = (
         Client.serve,
         Client.run_client,

@@ -36,7 +36,7 @@ class FullQueue(rig.Case):
         call = "headway.AsyncClient(retry_for=0).publish('b', 't', 1)"
         self.check(sys.executable, "-c", f"import asyncio, headway; asyncio.run({call})")
 
-    @needs("node", "npm")
+    @needs("node")
     @long
     def test_node(self):
         load = "require('node:module').createRequire(process.argv[1])('headway-client')"

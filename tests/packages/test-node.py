@@ -7,7 +7,6 @@ import os
 import re
 import shutil
 import signal
-import subprocess
 import tempfile
 import unittest
 
@@ -42,7 +41,7 @@ def write(path, text):
         file.write(text)
 
 
-@needs("node", "npm")
+@needs("node")
 @long(also_small=True)
 class Installed(rig.Case):
     """Outside the checkout, where nothing but the tarball can provide the package."""
@@ -236,7 +235,7 @@ class Installed(rig.Case):
         options = {
             "strict": True,
             "noEmit": True,
-            "module": "node16",
+            "module": "nodenext",
             "target": "es2022",
             "lib": ["es2022"],
             "types": [],
@@ -258,7 +257,7 @@ class Installed(rig.Case):
             await publisher.pipe<string>('t', new ReadableStream<number>());""",
         )
         options = {"strict": True, "noEmit": True, "skipDefaultLibCheck": True, "types": []}
-        options.update(module="node16", target="es2022", lib=["es2022", "dom"])
+        options.update(module="nodenext", target="es2022", lib=["es2022", "dom"])
         write(f"{folder}/tsconfig.json", json.dumps({"compilerOptions": options}))
         node_package.run(f"{SOURCE}/node_modules/.bin/tsc", cwd=folder)
 
@@ -277,56 +276,20 @@ class Installed(rig.Case):
               console.log(Client === imported.Client, error instanceof JobFailed, (await client.listJobs('q'))[0].attempts);
             });""",
         )
-        # Newer versions can require an ES module, unless this option makes them act like Node.js
-        # 18.
-        option = "--no-experimental-require-module"
-        is_known = (
-            subprocess.run(["node", option, "--eval", "0"], capture_output=True).returncode == 0
-        )
-        program = self.launch(["node", *[option] * is_known, f"{self.app}/required.cjs"])
-        self.assertEqual((program.wait_exit(), program.out, program.err), (0, ["false true 1"], []))
+        program = self.launch(["node", f"{self.app}/required.cjs"])
+        self.assertEqual((program.wait_exit(), program.out, program.err), (0, ["true true 1"], []))
 
-    @long
-    def test_undici_drains_a_backlog_if_it_is_installed_and_leaves_fetch_alone(self):
-        token = self.start_with_tcp()
-        program = """import { subscribe } from 'node:diagnostics_channel';
-            import { Client } from 'headway-client';
-            let answers = 0;
-            subscribe('undici:request:trailers', () => answers++);
-            const client = new Client({ caFile: 'cert.pem' });
-            const bus = `q${process.pid}`;
-            await client.createBus(bus, { queue: true, keepBytes: 1 << 20 });
-            await client.publishMany(bus, Array(1500).fill({ topic: 't', data: 1 }));
-            await client.work(bus, 'g', () => {}, { untilEmpty: true });
-            const { done } = await client.request('GET', `/bus/${bus}/groups/g`);
-            console.log(done, answers > 0, Symbol.for('undici.globalDispatcher.1') in globalThis);"""
-        shutil.copytree(
-            f"{self.app}/node_modules",
-            f"{self.folder}/node_modules",
-            ignore=shutil.ignore_patterns("undici"),
+    def test_typescript_compiles_it_into_commonjs(self):
+        folder = self.enterContext(tempfile.TemporaryDirectory(dir=self.app))
+        write(
+            f"{folder}/main.cts",
+            """import { Job } from 'headway-client';
+            if (new Job({ data: 1 }).data !== 1) throw new Error();""",
         )
-        write(no_wasm := f"{self.folder}/no-wasm.cjs", "delete globalThis.WebAssembly;")
-        https = self.daemon.addresses["https"]
-        for folder, options, address, is_used in (
-            (self.app, [], "", "true"),
-            (self.app, [], https, "true"),
-            (self.app, ["--require", no_wasm], "", "false"),
-            (self.folder, [], "", "false"),
-        ):
-            write(f"{folder}/backlog.mjs", program)
-            worker = self.launch(
-                ["node", *options, f"{folder}/backlog.mjs"],
-                HEADWAY_ADDRESS=address,
-                HEADWAY_TOKEN=token,
-            )
-            self.assertEqual(
-                (worker.wait_exit(), worker.out, worker.err), (0, [f"1500 {is_used} false"], [])
-            )
-        os.makedirs(changed := f"{self.folder}/node_modules/undici/lib/dispatcher")
-        write(f"{changed}/client.js", "module.exports = class {};")
-        worker = self.launch(["node", f"{self.folder}/backlog.mjs"])
-        self.assertEqual((worker.wait_exit(), worker.out), (0, ["1500 false false"]), worker.err)
-        self.assertIn("cannot use undici", worker.err[0])
+        for module in "nodenext", "node20", "commonjs":
+            options = "--ignoreConfig", "--skipDefaultLibCheck", "--module", module
+            node_package.run(f"{SOURCE}/node_modules/.bin/tsc", *options, "main.cts", cwd=folder)
+            node_package.run("node", "main.cjs", cwd=folder)
 
     def test_the_tests_of_the_readme(self):
         for name in "handler-test", "queue-test":
@@ -387,7 +350,7 @@ class Installed(rig.Case):
         )
 
 
-@needs("node", "npm")
+@needs("node")
 @long
 class Publishing(rig.Case):
     """The cases of the publisher that need a headwayd of their own."""
@@ -489,7 +452,7 @@ class Publishing(rig.Case):
         self.finish(self.node(code, HEADWAY_TOKEN=self.daemon.token("producer", "publish b t")))
 
 
-@needs("node", "npm")
+@needs("node")
 @long(also_small=True)
 class Blocked(BlockedCase):
     def command(self, *options):
@@ -538,7 +501,7 @@ class Blocked(BlockedCase):
         )
 
 
-@needs("node", "npm")
+@needs("node")
 class Cases(unittest.TestCase):
     @classmethod
     def setUpClass(cls):

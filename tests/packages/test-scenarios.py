@@ -644,7 +644,6 @@ class Scenarios(rig.Case):
     @long
     @uses("package")
     def test_5_a_backlog_of_short_jobs_outlasts_a_cut_and_a_refusal(self):
-        """The Node.js worker changes to another HTTP library for these."""
         self.queue(*[{"result": "ü"}] * 1500, retryMs=1)
         # A receipt has the id of its job in hexadecimal.
         self.proxy.spoil('"results":{"j[0-9a-f]+-3e8-', "request")

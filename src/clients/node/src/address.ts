@@ -7,9 +7,7 @@ import { join } from 'node:path';
 import { HeadwayError } from './errors.js';
 
 export const UNIX_SCHEME = 'http+unix:';
-/**
- * Node.js truncates a longer path, and would then connect to whatever socket has the shorter name.
- */
+/** For a longer path, Node.js reports only EINVAL. */
 const SOCKET_PATH_BYTES_MAX = 107;
 const CA_FILE_BYTES_MAX = 16 << 20;
 

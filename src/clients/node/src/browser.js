@@ -822,8 +822,7 @@ function warnOfLimit(origin) {
 }
 
 /**
- * A Connection that uses fetch(). It listens to its abort signal itself, because the fetch() of
- * Node.js 18 in Debian 12 forgets the signal at a garbage collection.
+ * A Connection that uses fetch().
  * @implements {Connection}
  */
 class FetchConnection {
@@ -839,22 +838,18 @@ class FetchConnection {
    * @param {Endpoint} endpoint
    */
   constructor(url, endpoint) {
-    const { signal } = this.#cancel;
     const request = {
       headers: { Accept: 'text/event-stream' },
       // The cache would make a second tab wait for the answer to the first.
       cache: /** @type {const} */ ('no-store'),
-      signal,
+      signal: this.#cancel.signal,
     };
     const unanswered = setTimeout(warnOfLimit, UNANSWERED_MS, url.origin);
     origins.set(this, url.origin);
     this.#endpoint = endpoint;
-    this.#answer = new Promise((resolve, reject) => {
-      onAbort(signal, () => reject(this.explain(signal.reason)));
-      fetch(url, request)
-        .then((answer) => (signal.aborted ? answer.body?.cancel() : resolve(answer)))
-        .catch((error) => reject(this.explain(error)));
-    }).finally(() => clearTimeout(unanswered));
+    this.#answer = fetch(url, request)
+      .catch((error) => Promise.reject(this.explain(error)))
+      .finally(() => clearTimeout(unanswered));
     this.expectData(SILENCE_MS);
   }
 
@@ -883,13 +878,8 @@ class FetchConnection {
   async *pieces() {
     const reader = (await this.#answer).body?.getReader();
     const decoder = new TextDecoder();
-    const { signal } = this.#cancel;
-    const cancel = () => reader?.cancel().catch(() => {});
-    if (signal.aborted) cancel();
-    onAbort(signal, cancel);
     for (let piece = await reader?.read(); piece?.value; piece = await reader?.read())
       yield decoder.decode(piece.value, { stream: true });
-    signal.throwIfAborted();
   }
 
   /** @param {number} [ms] */

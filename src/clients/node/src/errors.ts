@@ -91,26 +91,6 @@ export class Postpone extends Error {
   }
 }
 
-// A program can load both the ES module and the CommonJS copy of this package. Each class gets a
-// global symbol as its brand, so that `instanceof` also accepts the errors of the other copy.
-for (const [name, kind] of Object.entries({
-  HeadwayError,
-  JobFailed,
-  PermanentFailure,
-  Postpone,
-  Retry,
-})) {
-  const brand = Symbol.for(`headway-client.${name}`);
-  Object.defineProperty(kind.prototype, brand, { value: true });
-  Object.defineProperty(kind, Symbol.hasInstance, {
-    value(this: unknown, value: unknown) {
-      return this === kind
-        ? brand in Object(value)
-        : Function.prototype[Symbol.hasInstance].call(this, value);
-    },
-  });
-}
-
 /** Option names that users are likely to guess, each with the option that the error recommends. */
 const GUESSES = new Map(
   Object.entries({

@@ -70,8 +70,8 @@ export class Starts {
       });
       this.#placing = placing;
     }
-    let unwatch = () => {};
-    const aborted = new Promise<void>((resolve) => (unwatch = onAbort(signal, resolve)));
+    const { promise: aborted, resolve } = Promise.withResolvers<void>();
+    const unwatch = onAbort(signal, resolve);
     await Promise.race([this.#placing, aborted]);
     unwatch();
   }

@@ -24,11 +24,10 @@ export class Turns {
   async #pause(): Promise<void> {
     const leftMs = Math.min(this.#nextAt - performance.now(), TURN_INTERVAL_MS);
     if (leftMs > 0) {
-      let timer;
-      await new Promise<void>((resolve) => {
-        this.#endPause = resolve;
-        timer = setTimeout(resolve, Math.ceil(leftMs));
-      });
+      const { promise, resolve } = Promise.withResolvers<void>();
+      const timer = setTimeout(resolve, Math.ceil(leftMs));
+      this.#endPause = resolve;
+      await promise;
       clearTimeout(timer);
       this.#endPause = undefined;
     }
