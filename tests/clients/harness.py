@@ -267,7 +267,7 @@ class Node(Program):
 
     def __init__(self, test, script, *arguments):
         environment = {key: value for key, value in os.environ.items() if not key.lower().endswith('_proxy')}
-        super().__init__(test, [shutil.which('node'), '--import', f'{HERE}/node-18.mjs', os.path.join(HERE, script), *map(str, arguments)], environment)
+        super().__init__(test, [shutil.which('node'), os.path.join(HERE, script), *map(str, arguments)], environment)
 
     def take_line(self, line):
         try:

@@ -175,7 +175,7 @@ class Restarts(harness.Case):
         self.assertEqual(source.requests()[-1], '200')
         resync, = source.of('event', type='state_resync_required')
         self.assertEqual(resync['envelope']['data'], {'reason': 'ring_evicted', 'lastDeliveredId': 200, 'earliestAvailableId': ids[0]})
-        self.assertEqual(resync['id'], '')
+        self.assertEqual(resync['id'], '200')
 
     def test_comes_back_time_and_again(self):
         daemon = self.daemon()

@@ -12,7 +12,6 @@ import importlib.metadata
 import json
 import pathlib
 import re
-import subprocess
 import sys
 import threading
 
@@ -30,11 +29,11 @@ DRIVERS = {
     "`event-source-polyfill` 1": ("page", "polyfill"),
     "`sse.js` 2": ("page", "sse.js"),
     "Datastar 1.0.0-beta.11": ("page", "datastar"),
-    "`eventsource` 4": ("node", "eventsource"),
+    "`eventsource` 5": ("node", "eventsource"),
     "`eventsource` 2": ("node", "eventsource-2"),
     "`eventsource-client` 1": ("node", "eventsource-client"),
     "`launchdarkly-eventsource` 2": ("node", "launchdarkly"),
-    "`EventSource` of `undici` 7": ("node", "undici"),
+    "`EventSource` of `undici` 8": ("node", "undici"),
     "requests": ("python", "requests"),
     "HTTPX": ("python", "httpx"),
     "aiohttp": ("python", "aiohttp"),
@@ -57,8 +56,6 @@ def is_excused(client, need):
     """Whether the installed version predates the habit for which the table lists a need."""
     if (client, need) == ("httpx", "bytes"):
         return parse_version(importlib.metadata.version("httpx")) < [0, 24]
-    if (client, need) == ("launchdarkly", "read timeout"):
-        return parse_version(subprocess.check_output(["node", "--version"], text=True)) < [19]
     return False
 
 
@@ -96,7 +93,7 @@ class Reader:
 
     def start(self, test, url, token):
         if self.place == "node":
-            node = ["node", "--import", "./node-18.mjs", "sse/node.mjs"]
+            node = ["node", "sse/node.mjs"]
             return Process(test, [*node, self.client, url, token, *self.needs])
         if self.place == "python":
             python = [sys.executable, "sse/lines.py"]

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 // A stand-in for your provider's model, which counts up to the number in the last message.
 import { setTimeout } from 'node:timers/promises';
-import { MockLanguageModelV3 } from 'ai/test';
+import { MockLanguageModelV4 } from 'ai/test';
 
 async function* generate({ prompt, abortSignal }) {
   const count = Number(prompt.at(-1).content[0].text.match(/\d+/)?.[0] ?? 500);
@@ -15,7 +15,7 @@ async function* generate({ prompt, abortSignal }) {
   yield { type: 'finish', finishReason: { unified: 'stop' }, usage };
 }
 
-export const model = new MockLanguageModelV3({
+export const model = new MockLanguageModelV4({
   async doStream(options) {
     const parts = generate(options);
     async function pull(controller) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 // Writes the answers of the chat in docs/ai-sdk.md.
 import { randomUUID } from 'node:crypto';
-import { convertToModelMessages, streamText } from 'ai';
+import { convertToModelMessages, streamText, toUIMessageStream } from 'ai';
 import { Client, PermanentFailure } from 'headway-client';
 import { model } from './model.mjs';
 
@@ -14,14 +14,14 @@ async function answer({ id, topic: user, data: { bus, question }, signal }) {
   const run = `${user}.${id}.${randomUUID()}`;
   try {
     let failure;
-    const result = streamText({
+    const { stream } = streamText({
       model,
       messages: await convertToModelMessages(JSON.parse(question)),
       allowSystemInMessages: false,
       abortSignal: signal,
       onError: ({ error }) => (failure = error),
     });
-    const chunks = result.toUIMessageStream({ onError: () => FAILED });
+    const chunks = toUIMessageStream({ stream, onError: () => FAILED });
     // A publisher waits as a whole when it is over a rate limit, so answers do not share one.
     await client.publisher(bus).pipe(run, chunks, { signal });
     if (failure) throw failure;

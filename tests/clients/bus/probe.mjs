@@ -26,6 +26,6 @@ if (name === 'fetch-event-source') {
   const source = new EventSource(url);
   source.onmessage = show;
   source.onerror = () => say({ kind: 'error', willRetry: source.readyState === source.CONNECTING });
-  // While undici waits to come back, it keeps no program alive.
+  // While these packages wait to reconnect, they keep no program alive.
   setInterval(() => {}, 60000);
 }

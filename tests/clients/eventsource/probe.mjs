@@ -22,6 +22,10 @@ const source = new EventSource(url, {
   },
 });
 
+// While the package waits to reconnect, it keeps no program alive.
+const timer = setInterval(() => {}, 60000);
+source.addEventListener('error', () => source.readyState === source.CLOSED && clearInterval(timer));
+
 source.onopen = () => say({ kind: 'open' });
 source.onerror = (error) => say({ kind: 'error', status: error.code ?? null, readyState: source.readyState });
 const onEvent = (event) =>
