@@ -92,27 +92,12 @@ check_same_tokens (HwRecords *saved, HwRecords *present, GError **error)
   return FALSE;
 }
 
-/* Fails if a token of the backup may have been revoked in a transaction that the database lacks.
- * @present: (nullable). */
-static gboolean
-check_current (HwRecords *saved, HwRecords *present, const HwFolder *folder, GError **error)
-{
-  guint64 serial = present != NULL ? hw_records_get_number (present, HW_RECORD_SERIAL) : 0;
-
-  if (serial >= folder->serial || !hw_record_iter_next (&(HwRecordIter){ saved, TOKEN_PREFIX }))
-    return TRUE;
-  g_set_error_literal (error, G_IO_ERROR, G_IO_ERROR_FAILED,
-                       _ ("the present database is missing or was not closed cleanly, so tokens "
-                          "may have been revoked since the backup; add --tokens=backup, and then "
-                          "check “headway token list”"));
-  return FALSE;
-}
-
 /* @choice: (nullable): the value of --tokens. */
 static gboolean
 choose_tokens (HwBackup *backup, HwFolder *folder, const char *choice, GError **error)
 {
   g_autoptr (HwRecords) present = NULL;
+  gboolean is_stale;
 
   if (g_strcmp0 (choice, "backup") == 0)
     return TRUE;
@@ -122,9 +107,27 @@ choose_tokens (HwBackup *backup, HwFolder *folder, const char *choice, GError **
                                 "--tokens=backup to take those of the backup): "));
       return FALSE;
     }
+  /* A token may have been revoked in a transaction that the database lacks. */
+  is_stale =
+    (present != NULL ? hw_records_get_number (present, HW_RECORD_SERIAL) : 0) < folder->serial;
+  if (is_stale &&
+      (choice != NULL || hw_record_iter_next (&(HwRecordIter){ backup->records, TOKEN_PREFIX })))
+    {
+      const char *text = _ ("the present database is missing or was not closed cleanly, so it may "
+                            "lack tokens or have revoked ones");
+
+      if (choice == NULL)
+        {
+          g_set_error (error, G_IO_ERROR, G_IO_ERROR_FAILED,
+                       _ ("%s; add --tokens=present to keep its tokens, or --tokens=backup to "
+                          "return to those of the backup, and then check “headway token list”"),
+                       text);
+          return FALSE;
+        }
+      g_printerr (_ ("headwayd: %s; check “headway token list”\n"), text);
+    }
   if (choice == NULL)
-    return (present == NULL || check_same_tokens (backup->records, present, error)) &&
-           check_current (backup->records, present, folder, error);
+    return present == NULL || check_same_tokens (backup->records, present, error);
   if (present == NULL)
     present = hw_records_new ();
   return hw_backup_put_records (backup, folder, TOKEN_PREFIX, present, error);

@@ -348,7 +348,7 @@ class FenceTest(GuaranteeCase):
               END IF;
               RETURN QUERY SELECT * FROM headway.describe_true_leader(b);
             END $$;
-            UPDATE headway.bus SET leader = NULL, term = NULL; NOTIFY headway, 'jobs'"""
+            UPDATE headway.bus SET leader = 'expired', term = NULL; NOTIFY headway, 'jobs'"""
         )
         wait_until(lambda: b.call("GET").get("leader") == "b", "the second leader")
         self.assertEqual(a.call("GET")["leader"], "a")

@@ -405,10 +405,17 @@ class Tokens(RestoreCase):
     def test_a_database_that_has_lost_the_changes_needs_a_choice_too(self) -> None:
         self.database.write_bytes(self.backup.read_bytes())
         os.unlink(f"{self.database}-wal")
-        self.assert_unchanged("may have been revoked", f"--restore={self.backup}")
+        self.assert_unchanged("have revoked ones", f"--restore={self.backup}")
         self.database.unlink()
-        self.assert_unchanged("may have been revoked", f"--restore={self.backup}")
+        self.assert_unchanged("have revoked ones", f"--restore={self.backup}")
         self.restore("--tokens=backup")
+
+    def test_the_tokens_of_such_a_database_come_with_a_warning(self) -> None:
+        self.database.write_bytes(self.backup.read_bytes())
+        os.unlink(f"{self.database}-wal")
+        query(self.database, "DELETE FROM long_records WHERE name LIKE '%same'")
+        self.assert_unchanged("have revoked ones", f"--restore={self.backup}")
+        self.assertIn("have revoked ones", self.restore("--tokens=present"))
 
     def test_tokens_that_cannot_be_read_need_a_choice_too(self) -> None:
         self.database.write_bytes(b"text" * PAGE)
