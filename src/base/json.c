@@ -511,6 +511,15 @@ hw_json_validate (const char *text, gsize length, guint max_depth, HwJson *json,
   return TRUE;
 }
 
+HwJson
+hw_json_parse (const char *text)
+{
+  HwJson json = { text, strlen (text), HW_JSON_INVALID };
+
+  hw_json_validate (text, json.length, DEPTH_CEILING, &json, NULL);
+  return json;
+}
+
 /* --- Reading -------------------------------------------------------------------------------- */
 
 /* These functions trust that the text has passed the validator, but never read beyond the slice. */
@@ -571,6 +580,15 @@ hw_json_iter_init (HwJsonIter *iter, const HwJson *container)
   iter->end = container->text + container->length - 1;
 }
 
+HwJsonType
+hw_json_iter_parse (HwJsonIter *iter, const char *text)
+{
+  HwJson container = hw_json_parse (text);
+
+  hw_json_iter_init (iter, &container);
+  return container.type;
+}
+
 static HwJson
 take_value (HwJsonIter *iter)
 {
@@ -616,13 +634,41 @@ hw_json_get_member (const HwJson *object, const char *name, HwJson *value)
   gboolean is_found = FALSE;
 
   hw_json_iter_init (&iter, object);
-  while (hw_json_iter_next (&iter, &key, &candidate))
+  while (iter.is_object && hw_json_iter_next (&iter, &key, &candidate))
     if (hw_json_string_equals (&key, name))
       {
         *value = candidate;
         is_found = TRUE;
       }
   return is_found;
+}
+
+gboolean
+hw_json_text_get_member (const char *object, const char *name, HwJson *value)
+{
+  HwJson json = hw_json_parse (object);
+
+  return hw_json_get_member (&json, name, value);
+}
+
+guint64
+hw_json_text_get_uint64 (const char *object, const char *name)
+{
+  HwJson value;
+  guint64 number;
+
+  return hw_json_text_get_member (object, name, &value) &&
+             hw_json_get_uint (&value, G_MAXUINT64, &number)
+           ? number
+           : 0;
+}
+
+char *
+hw_json_text_dup_string (const char *object, const char *name)
+{
+  HwJson value;
+
+  return hw_json_text_get_member (object, name, &value) ? hw_json_dup_string (&value, NULL) : NULL;
 }
 
 static guint
@@ -769,7 +815,7 @@ hw_json_dup_string (const HwJson *string, GError **error)
 
   g_return_val_if_fail (string != NULL, NULL);
 
-  decoded = g_malloc (string->length);
+  decoded = g_malloc (string->length + 1);
   if (!hw_json_decode_string (string, decoded, error))
     return NULL;
 
@@ -945,4 +991,22 @@ hw_json_append_string (GString *json, const char *text, gsize length)
       text = stop < end ? append_escapes (json, stop, end) : end;
     }
   g_string_append_c (json, '"');
+}
+
+guint
+hw_json_append_bytes (GString *json, const char *text, gsize length)
+{
+  g_autoptr (GString) valid = g_string_sized_new (length);
+  const char *end = text + length, *stop;
+  guint repaired = 0;
+
+  for (; !g_utf8_validate_len (text, (gsize) (end - text), &stop); text = stop + 1)
+    {
+      g_string_append_len (valid, text, stop - text);
+      g_string_append_unichar (valid, *stop != '\0' ? 0xfffd : 0);
+      repaired += *stop != '\0' ? 1 : 0;
+    }
+  g_string_append_len (valid, text, end - text);
+  hw_json_append_string (json, valid->str, valid->len);
+  return repaired;
 }

@@ -3,7 +3,22 @@
 
 #include "base/types.h"
 
+#include <string.h>
+
 G_BEGIN_DECLS
+
+/* Borrowed text that has not been validated, and need not end in NUL. */
+typedef struct
+{
+  const char *text;
+  gsize length;
+} HwSlice;
+
+static inline HwSlice
+hw_slice_of (const char *text)
+{
+  return (HwSlice){ text, strlen (text) };
+}
 
 typedef enum
 {
@@ -13,6 +28,7 @@ typedef enum
   HW_JSON_STRING,
   HW_JSON_ARRAY,
   HW_JSON_OBJECT,
+  HW_JSON_INVALID, /* only from hw_json_parse() */
 } HwJsonType;
 
 /* A value in a text that hw_json_validate() has passed. Borrowed from that text. */
@@ -41,6 +57,17 @@ typedef struct
 gboolean hw_json_validate (
   const char *text, gsize length, guint max_depth, HwJson *json, GError **error);
 
+/* Returns the value of @text. Invalid text is returned whole, as HW_JSON_INVALID, which has no
+ * members. */
+HwJson hw_json_parse (const char *text);
+
+/* Whether @json is written exactly as @text. */
+static inline gboolean
+hw_json_is (const HwJson *json, const char *text)
+{
+  return json->length == strlen (text) && memcmp (json->text, text, strlen (text)) == 0;
+}
+
 /* Walks the members of an object or the elements of an array, in order. */
 typedef struct
 {
@@ -50,12 +77,19 @@ typedef struct
 } HwJsonIter;
 
 void hw_json_iter_init (HwJsonIter *iter, const HwJson *container);
+/* Does the same for hw_json_parse() of @text, and returns its type. */
+HwJsonType hw_json_iter_parse (HwJsonIter *iter, const char *text);
 /* @name: (out) (optional): set for members of an object only. Returns FALSE at the end. */
 gboolean hw_json_iter_next (HwJsonIter *iter, HwJson *name, HwJson *value);
 
 /* Finds the last member called @name, as readers of duplicate names see it. FALSE: there is none.
  */
 gboolean hw_json_get_member (const HwJson *object, const char *name, HwJson *value);
+
+/* Parse @object, and read one member. A missing number is 0, and a missing string NULL. */
+gboolean hw_json_text_get_member (const char *object, const char *name, HwJson *value);
+guint64 hw_json_text_get_uint64 (const char *object, const char *name);
+char *hw_json_text_dup_string (const char *object, const char *name);
 
 /* Compares the decoded string with @text, which ends in NUL. */
 gboolean hw_json_string_equals (const HwJson *string, const char *text);
@@ -81,6 +115,8 @@ void hw_json_copy_line (char *to, const char *text, gsize length);
 
 /* Appends @text, which is valid UTF-8, as a JSON string with its quotes. */
 void hw_json_append_string (GString *json, const char *text, gsize length);
+/* Does the same for any bytes. Returns how many places were no UTF-8 and became U+FFFD. */
+guint hw_json_append_bytes (GString *json, const char *text, gsize length);
 /* Returns: how many bytes hw_json_append_string() would append. */
 gsize hw_json_measure_string (const char *text, gsize length);
 

@@ -2,7 +2,7 @@
 /* `headway get BUS [PATTERN...]`: prints the last value of each topic. */
 #include "config.h"
 
-#include "base/json-slice.h"
+#include "base/json.h"
 #include "base/limits.h"
 #include "cli/cli.h"
 #include "cli/printer.h"

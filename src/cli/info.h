@@ -2,7 +2,7 @@
 #pragma once
 
 #include "cli/cli.h"
-#include "base/json-slice.h"
+#include "base/json.h"
 
 G_BEGIN_DECLS
 

@@ -63,7 +63,7 @@ hw_cli_input_has_bare_cr (HwCliLinePlace *place, const char *piece, gsize length
 /* --- Errors --------------------------------------------------------------------------------- */
 
 static gboolean
-validate (HwJsonSlice text, gboolean is_envelope, GError **error)
+validate (HwSlice text, gboolean is_envelope, GError **error)
 {
   return hw_json_validate (text.text, text.length, HW_JSON_DEPTH_MAX + (is_envelope ? 1 : 0), NULL,
                            error);
@@ -77,7 +77,7 @@ get_position (const GError *error)
 
 /* Columns count characters, as editors do. */
 static char *
-describe_position (HwJsonSlice text, guint64 line, gsize position)
+describe_position (HwSlice text, guint64 line, gsize position)
 {
   guint64 column = 1;
 
@@ -95,7 +95,7 @@ describe_position (HwJsonSlice text, guint64 line, gsize position)
 }
 
 gboolean
-hw_cli_input_check_json (HwJsonSlice text, guint64 line, gboolean is_envelope, GError **error)
+hw_cli_input_check_json (HwSlice text, guint64 line, gboolean is_envelope, GError **error)
 {
   g_autoptr (GError) cause = NULL;
   g_autoptr (GString) message = NULL;
@@ -143,7 +143,7 @@ measure_token (const char *at, const char *end)
 
 /* Returns how many more brackets @line opens than it closes. A string cannot span lines. */
 static gint64
-count_brackets (HwJsonSlice line)
+count_brackets (HwSlice line)
 {
   const char *end = line.text + line.length;
   gint64 depth = 0;
@@ -173,10 +173,10 @@ remove_white_space (GString *json)
   g_string_truncate (json, length);
 }
 
-static HwJsonSlice
+static HwSlice
 get_text (HwCliJsonJoiner *self)
 {
-  return (HwJsonSlice){ self->text->str, self->text->len };
+  return (HwSlice){ self->text->str, self->text->len };
 }
 
 /* Whether the text so far is the start of a valid value. It is validated only when the number of
@@ -194,7 +194,7 @@ may_continue (HwCliJsonJoiner *self)
 }
 
 gboolean
-hw_cli_json_joiner_add (HwCliJsonJoiner *self, HwJsonSlice line, guint64 number, GError **error)
+hw_cli_json_joiner_add (HwCliJsonJoiner *self, HwSlice line, guint64 number, GError **error)
 {
   if (self->n_lines == 0)
     {
@@ -249,20 +249,20 @@ set_copied_from (HeadwayEvent *event, const char *principal)
 {
   const char *old = headway_event_get_meta (event);
   g_autoptr (GString) meta = g_string_new ("{");
-  HwJsonSliceIter iter;
-  HwJsonSlice name, value;
+  HwJsonIter iter;
+  HwJson name, value;
 
   if (old == NULL || g_str_equal (old, "null"))
     old = "{}";
   /* Leave a `_meta` that is not an object as it is, so that headwayd reports the error. */
-  if (*old != '{' || !hw_json_slice_iter_init (&iter, hw_json_slice_of (old)))
+  if (hw_json_iter_parse (&iter, old) != HW_JSON_OBJECT)
     return;
-  while (hw_json_slice_iter_next (&iter, &name, &value))
-    if (!hw_json_slice_is (name, "\"copiedFrom\""))
+  while (hw_json_iter_next (&iter, &name, &value))
+    if (!hw_json_is (&name, "\"copiedFrom\""))
       g_string_append_printf (meta, "%.*s:%.*s,", (int) name.length, name.text, (int) value.length,
                               value.text);
   g_string_append (meta, "\"copiedFrom\":");
-  hw_json_slice_append_string (meta, principal, strlen (principal));
+  hw_json_append_bytes (meta, principal, strlen (principal));
   headway_event_set_meta (event, g_string_append_c (meta, '}')->str);
 }
 
@@ -295,36 +295,36 @@ static const struct
 };
 
 static gboolean
-has_form (HwJsonSlice data, const char *member, const char *expected)
+has_form (HwJson data, const char *member, const char *expected)
 {
-  HwJsonSlice value;
+  HwJson value;
 
   if (member == NULL)
-    return hw_json_slice_is (data, "{}");
-  return hw_json_slice_get_member (data, member, &value) &&
-         (expected == NULL || hw_json_slice_is (value, expected));
+    return hw_json_is (&data, "{}");
+  return hw_json_get_member (&data, member, &value) &&
+         (expected == NULL || hw_json_is (&value, expected));
 }
 
 /* Whether @envelope has the timestamp of headwayd but no id, as a notice does. The exception is
  * `session_closed`, the final event of a bus, which has both. */
 static gboolean
-has_notice_stamp (HwJsonSlice envelope, const char *type)
+has_notice_stamp (HwJson envelope, const char *type)
 {
-  HwJsonSlice meta, value;
+  HwJson meta, value;
 
-  if (hw_json_slice_get_member (envelope, "id", &value) && !g_str_equal (type, "session_closed"))
+  if (hw_json_get_member (&envelope, "id", &value) && !g_str_equal (type, "session_closed"))
     return FALSE;
-  return hw_json_slice_get_member (envelope, "_meta", &meta) &&
-         hw_json_slice_get_member (meta, "serverTimestamp", &value);
+  return hw_json_get_member (&envelope, "_meta", &meta) &&
+         hw_json_get_member (&meta, "serverTimestamp", &value);
 }
 
 /* Whether @envelope is a notice. The type alone proves nothing, because users call their own events
  * "position" or "closed" too. A filter in the pipe may have removed `_meta`, so an envelope without
  * a topic also counts as a notice if its data has the form of one. */
 static gboolean
-is_notice (HwJsonSlice envelope, const char *type)
+is_notice (HwJson envelope, const char *type)
 {
-  HwJsonSlice data, topic;
+  HwJson data, topic;
 
   for (gsize i = 0; i < G_N_ELEMENTS (notice_forms); i++)
     {
@@ -332,9 +332,9 @@ is_notice (HwJsonSlice envelope, const char *type)
         continue;
       if (has_notice_stamp (envelope, type))
         return TRUE;
-      if (hw_json_slice_get_member (envelope, "topic", &topic) && !hw_json_slice_is (topic, "null"))
+      if (hw_json_get_member (&envelope, "topic", &topic) && !hw_json_is (&topic, "null"))
         return FALSE;
-      if (hw_json_slice_get_member (envelope, "data", &data) &&
+      if (hw_json_get_member (&envelope, "data", &data) &&
           has_form (data, notice_forms[i].member, notice_forms[i].value))
         return TRUE;
     }
@@ -347,16 +347,15 @@ hw_cli_input_skip_notice (const char *json)
   g_autofree char *type = NULL;
   g_autofree char *data = NULL;
   g_autofree char *text = NULL;
-  HwJsonSlice value;
+  HwJson value;
 
   /* Every envelope from headwayd has a version, and most other lines have none. */
   if (strstr (json, "\"v\"") == NULL || hw_json_text_get_uint64 (json, "v") == 0)
     return FALSE;
   type = hw_json_text_dup_string (json, "type");
-  if (type == NULL || !is_notice (hw_json_slice_of (json), type))
+  if (type == NULL || !is_notice (hw_json_parse (json), type))
     return FALSE;
-  if (g_str_equal (type, "gap") &&
-      hw_json_slice_get_member (hw_json_slice_of (json), "data", &value))
+  if (g_str_equal (type, "gap") && hw_json_text_get_member (json, "data", &value))
     {
       data = g_strndup (value.text, value.length);
       text = hw_cli_printer_describe_gap (data);
@@ -382,13 +381,13 @@ guint64
 hw_cli_input_get_copied_ttl_ms (HeadwayEvent *event)
 {
   const char *meta = headway_event_get_meta (event);
-  HwJsonSlice timestamp;
+  HwJson timestamp;
   guint64 ttl_ms;
 
   /* An event with the data null removes a retained value, so it needs no time to live. */
   if (!headway_event_get_retain (event) || headway_event_get_ttl_ms (event) != 0 || meta == NULL ||
       g_strcmp0 (headway_event_get_data (event), "null") == 0 ||
-      !hw_json_slice_get_member (hw_json_slice_of (meta), "serverTimestamp", &timestamp))
+      !hw_json_text_get_member (meta, "serverTimestamp", &timestamp))
     return 0;
   ttl_ms = hw_json_text_get_uint64 (meta, "ttlMs");
   return ttl_ms <= HW_SCHEDULE_MS_MAX ? ttl_ms : 0;

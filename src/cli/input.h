@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
-#include "base/json-slice.h"
+#include "base/json.h"
 
 #include <headway.h>
 
@@ -31,10 +31,7 @@ gboolean hw_cli_input_has_bare_cr (HwCliLinePlace *place, const char *piece, gsi
  *
  * Returns: FALSE with HW_CLI_ERROR_DATA, whose message has the line and the column
  */
-gboolean hw_cli_input_check_json (HwJsonSlice text,
-                                  guint64 line,
-                                  gboolean is_envelope,
-                                  GError **error);
+gboolean hw_cli_input_check_json (HwSlice text, guint64 line, gboolean is_envelope, GError **error);
 
 /**
  * HwCliJsonJoiner:
@@ -55,7 +52,7 @@ typedef struct
 
 /* Adds @line, whose line number is @number. The value is complete if `n_lines` is 0 afterwards. */
 gboolean hw_cli_json_joiner_add (HwCliJsonJoiner *self,
-                                 HwJsonSlice line,
+                                 HwSlice line,
                                  guint64 number,
                                  GError **error);
 /* Fails if the input ended inside a value. */

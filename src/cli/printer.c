@@ -5,7 +5,6 @@
 
 #include "cli/printer.h"
 
-#include "base/json-slice.h"
 #include "base/json.h"
 #include "base/zone.h"
 #include "cli/cli.h"
@@ -165,10 +164,9 @@ dup_text (const char *data, const char *name)
 static gboolean
 is_true (const char *data, const char *name)
 {
-  HwJsonSlice value;
+  HwJson value;
 
-  return hw_json_slice_get_member (hw_json_slice_of (data), name, &value) &&
-         hw_json_slice_is (value, "true");
+  return hw_json_text_get_member (data, name, &value) && hw_json_is (&value, "true");
 }
 
 static char *

@@ -21,13 +21,13 @@ read_nothing (const char *body)
 static GVariant *
 read_string (const char *body)
 {
-  HwJsonSliceIter iter;
-  HwJsonSlice name, value;
+  HwJsonIter iter;
+  HwJson name, value;
   g_autofree char *text = NULL;
 
-  if (hw_json_slice_iter_init (&iter, hw_json_slice_of (body)) &&
-      hw_json_slice_iter_next (&iter, &name, &value))
-    text = hw_json_slice_is (value, "null") ? g_strdup ("") : hw_json_slice_dup_string (value);
+  if (hw_json_iter_parse (&iter, body) == HW_JSON_OBJECT &&
+      hw_json_iter_next (&iter, &name, &value))
+    text = hw_json_is (&value, "null") ? g_strdup ("") : hw_json_dup_string (&value, NULL);
   return text != NULL ? g_variant_ref_sink (g_variant_new ("(s)", text)) : NULL;
 }
 
@@ -42,19 +42,19 @@ static GVariant *
 read_explanation (const char *body)
 {
   return g_variant_ref_sink (g_variant_new ("(b@s)", hw_json_text_is_true (body, "allowed"),
-                                            hw_answer_get_text (hw_json_slice_of (body), "text")));
+                                            hw_answer_get_text (hw_json_parse (body), "text")));
 }
 
 static GVariant *
 read_tokens (const char *body)
 {
   GVariantBuilder tokens = G_VARIANT_BUILDER_INIT (G_VARIANT_TYPE ("a(sssx)"));
-  HwJsonSliceIter iter;
-  HwJsonSlice key, token;
+  HwJsonIter iter;
+  HwJson key, token;
 
-  if (!hw_json_slice_iter_init (&iter, hw_json_slice_of (body)) || iter.is_object)
+  if (hw_json_iter_parse (&iter, body) != HW_JSON_ARRAY)
     return NULL;
-  while (hw_json_slice_iter_next (&iter, &key, &token))
+  while (hw_json_iter_next (&iter, &key, &token))
     g_variant_builder_add (&tokens, "(@s@s@sx)", hw_answer_get_text (token, "name"),
                            hw_answer_get_text (token, "rights"),
                            hw_answer_get_text (token, "owner"),

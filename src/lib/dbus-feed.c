@@ -112,7 +112,7 @@ static void
 take_lines (Feed *self)
 {
   HwLineKind kind = HW_LINE_NONE;
-  HwJsonSlice line;
+  HwSlice line;
 
   while (self->feed.events.length < HW_DISPATCH_EVENTS &&
          (kind = hw_line_buffer_next (&self->input, HW_LINE_MAX, &line.text, &line.length)) >=

@@ -5,7 +5,7 @@
 #include "lib/error.h"
 
 #include "base/error.h"
-#include "base/json-slice.h"
+#include "base/json.h"
 #include "base/names.h"
 #include "lib/flatpak.h"
 #include "lib/report.h"

@@ -16,29 +16,29 @@
 
 /* `null` means the same as an empty text. */
 static gboolean
-read_text (char **text, HwJsonSlice name, HwJsonSlice value, GError **error)
+read_text (char **text, HwJson name, HwJson value, GError **error)
 {
   g_free (*text);
-  *text = hw_json_slice_is (value, "null") ? g_strdup ("") : hw_json_slice_dup_string (value);
+  *text = hw_json_is (&value, "null") ? g_strdup ("") : hw_json_dup_string (&value, NULL);
   return *text != NULL ||
          hw_failure_refuse (error, HEADWAY_ERROR_INVALID_DATA,
                             _ ("the member %.*s must be a string"), (int) name.length, name.text);
 }
 
 static gboolean
-read_flag (gboolean *flag, HwJsonSlice name, HwJsonSlice value, GError **error)
+read_flag (gboolean *flag, HwJson name, HwJson value, GError **error)
 {
-  *flag = hw_json_slice_is (value, "true");
-  return *flag || hw_json_slice_is (value, "false") ||
+  *flag = hw_json_is (&value, "true");
+  return *flag || hw_json_is (&value, "false") ||
          hw_failure_refuse (error, HEADWAY_ERROR_INVALID_DATA,
                             _ ("the member %.*s must be true or false"), (int) name.length,
                             name.text);
 }
 
 static gboolean
-read_number (guint64 *number, HwJsonSlice name, HwJsonSlice value, GError **error)
+read_number (guint64 *number, HwJson name, HwJson value, GError **error)
 {
-  return (hw_json_slice_get_uint64 (value, number) && *number <= G_MAXINT64 / 1000) ||
+  return (hw_json_get_uint (&value, G_MAXUINT64, number) && *number <= G_MAXINT64 / 1000) ||
          hw_failure_refuse (error, HEADWAY_ERROR_INVALID_DATA,
                             _ ("the member %.*s must be a whole number of milliseconds"),
                             (int) name.length, name.text);
@@ -55,9 +55,9 @@ has_wrong_unit (gint64 at_us)
 
 /* In the properties of an event, 0 means "not set". So a time or delay of 0 becomes 1 ms. */
 static gboolean
-read_time (HeadwayEvent *self, HwJsonSlice name, HwJsonSlice value, GError **error)
+read_time (HeadwayEvent *self, HwJson name, HwJson value, GError **error)
 {
-  gboolean is_delay = hw_json_slice_is (name, "\"delayMs\"");
+  gboolean is_delay = hw_json_is (&name, "\"delayMs\"");
   guint64 time_ms;
 
   if (!read_number (&time_ms, name, value, error))
@@ -73,7 +73,7 @@ read_time (HeadwayEvent *self, HwJsonSlice name, HwJsonSlice value, GError **err
 }
 
 static gboolean
-read_json (char **text, HwJsonSlice value)
+read_json (char **text, HwJson value)
 {
   g_free (*text);
   *text = g_strndup (value.text, value.length);
@@ -81,7 +81,7 @@ read_json (char **text, HwJsonSlice value)
 }
 
 static gboolean
-parse_priority (HwJsonSlice value, int *priority)
+parse_priority (HwJson value, int *priority)
 {
   const char *digit = value.text + (*value.text == '-' ? 1 : 0);
 
@@ -92,53 +92,52 @@ parse_priority (HwJsonSlice value, int *priority)
 }
 
 static gboolean
-read_member (HeadwayEvent *self, HwJsonSlice name, HwJsonSlice value, GError **error)
+read_member (HeadwayEvent *self, HwJson name, HwJson value, GError **error)
 {
-  if (hw_json_slice_is (name, "\"v\"") || hw_json_slice_is (name, "\"id\"") ||
-      hw_json_slice_is (name, "\"seq\""))
+  if (hw_json_is (&name, "\"v\"") || hw_json_is (&name, "\"id\"") || hw_json_is (&name, "\"seq\""))
     return TRUE;
-  if (hw_json_slice_is (name, "\"data\""))
+  if (hw_json_is (&name, "\"data\""))
     return read_json (&self->data, value);
-  if (hw_json_slice_is (name, "\"_meta\""))
+  if (hw_json_is (&name, "\"_meta\""))
     return read_json (&self->meta, value);
-  if (hw_json_slice_is (name, "\"topic\""))
+  if (hw_json_is (&name, "\"topic\""))
     return read_text (&self->topic, name, value, error);
-  if (hw_json_slice_is (name, "\"type\""))
+  if (hw_json_is (&name, "\"type\""))
     return read_text (&self->event_type, name, value, error);
-  if (hw_json_slice_is (name, "\"principal\""))
+  if (hw_json_is (&name, "\"principal\""))
     return read_text (&self->principal, name, value, error);
-  if (hw_json_slice_is (name, "\"originatorClientId\""))
+  if (hw_json_is (&name, "\"originatorClientId\""))
     return read_text (&self->originator, name, value, error);
-  if (hw_json_slice_is (name, "\"key\""))
+  if (hw_json_is (&name, "\"key\""))
     return read_text (&self->key, name, value, error);
-  if (hw_json_slice_is (name, "\"retain\""))
+  if (hw_json_is (&name, "\"retain\""))
     return read_flag (&self->retain, name, value, error);
-  if (hw_json_slice_is (name, "\"final\""))
+  if (hw_json_is (&name, "\"final\""))
     return read_flag (&self->final, name, value, error);
-  if (hw_json_slice_is (name, "\"transient\""))
+  if (hw_json_is (&name, "\"transient\""))
     return read_flag (&self->transient, name, value, error);
-  if (hw_json_slice_is (name, "\"replace\""))
+  if (hw_json_is (&name, "\"replace\""))
     return read_flag (&self->replace, name, value, error);
-  if (hw_json_slice_is (name, "\"ttlMs\""))
+  if (hw_json_is (&name, "\"ttlMs\""))
     return read_number (&self->ttl_ms, name, value, error) &&
            (self->ttl_ms > 0 || hw_failure_refuse (error, HEADWAY_ERROR_INVALID_OPTION,
                                                    _ ("the member \"ttlMs\" must be at least 1")));
-  if (hw_json_slice_is (name, "\"everyMs\""))
+  if (hw_json_is (&name, "\"everyMs\""))
     return read_number (&self->every_ms, name, value, error) &&
            (self->every_ms > 0 ||
             hw_failure_refuse (error, HEADWAY_ERROR_INVALID_OPTION,
                                _ ("the member \"everyMs\" must be at least 1000")));
-  if (hw_json_slice_is (name, "\"cron\""))
+  if (hw_json_is (&name, "\"cron\""))
     return read_text (&self->cron, name, value, error);
-  if (hw_json_slice_is (name, "\"timeZone\""))
+  if (hw_json_is (&name, "\"timeZone\""))
     return read_text (&self->time_zone, name, value, error);
-  if (hw_json_slice_is (name, "\"priority\""))
+  if (hw_json_is (&name, "\"priority\""))
     return parse_priority (value, &self->priority) ||
            hw_failure_refuse (
              error, HEADWAY_ERROR_INVALID_OPTION,
              _ ("the member \"priority\" is %.*s; expected a whole number from -9 to 9"),
              (int) value.length, value.text);
-  if (hw_json_slice_is (name, "\"delayMs\"") || hw_json_slice_is (name, "\"at\""))
+  if (hw_json_is (&name, "\"delayMs\"") || hw_json_is (&name, "\"at\""))
     return read_time (self, name, value, error);
   return hw_failure_refuse (
     error, HEADWAY_ERROR_INVALID_DATA,
@@ -156,11 +155,11 @@ fill (char **text, const char *otherwise)
 static int
 read_priority (const char *meta)
 {
-  HwJsonSlice value;
+  HwJson value;
   int priority = 0;
 
   if (meta != NULL && strstr (meta, "jobPriority") != NULL &&
-      hw_json_slice_get_member (hw_json_slice_of (meta), "jobPriority", &value))
+      hw_json_text_get_member (meta, "jobPriority", &value))
     parse_priority (value, &priority);
   return priority;
 }
@@ -168,20 +167,19 @@ read_priority (const char *meta)
 static gint64
 read_timestamp (const char *meta)
 {
-  HwJsonSlice value;
+  HwJson value;
   guint64 whole;
   double milliseconds;
 
-  if (meta == NULL ||
-      !hw_json_slice_get_member (hw_json_slice_of (meta), "serverTimestamp", &value))
+  if (meta == NULL || !hw_json_text_get_member (meta, "serverTimestamp", &value))
     return 0;
-  milliseconds =
-    hw_json_slice_get_uint64 (value, &whole) ? (double) whole : g_ascii_strtod (value.text, NULL);
+  milliseconds = hw_json_get_uint (&value, G_MAXUINT64, &whole) ? (double) whole
+                                                                : g_ascii_strtod (value.text, NULL);
   return milliseconds > -1e14 && milliseconds < 1e14 ? (gint64) (milliseconds * 1000) : 0;
 }
 
 static gboolean
-is_utf8 (HwJsonSlice json)
+is_utf8 (HwSlice json)
 {
   guint64 bits = 0, word;
   gsize i = 0;
@@ -197,73 +195,73 @@ is_utf8 (HwJsonSlice json)
   return g_utf8_validate_len (json.text + i, json.length - i, NULL);
 }
 
-/* Copies @value to *@room, and moves that behind the copy. */
+/* Copies @length bytes to *@room, and moves that behind the copy. */
 static char *
-keep_json (char **room, HwJsonSlice value)
+keep (char **room, const char *bytes, gsize length)
 {
-  char *text = memcpy (*room, value.text, value.length);
+  char *text = memcpy (*room, bytes, length);
 
-  text[value.length] = '\0';
-  *room += value.length + 1;
+  text[length] = '\0';
+  *room += length + 1;
   return text;
 }
 
 static char *
-keep_text (char **room, HwJsonSlice value)
+keep_text (char **room, HwJson value)
 {
   g_autofree char *decoded = NULL;
 
   if (*value.text == '"' && memchr (value.text, '\\', value.length) == NULL)
-    return keep_json (room, (HwJsonSlice){ value.text + 1, value.length - 2 });
-  decoded = hw_json_slice_dup_string (value);
-  return keep_json (room, hw_json_slice_of (decoded != NULL ? decoded : ""));
+    return keep (room, value.text + 1, value.length - 2);
+  decoded = hw_json_dup_string (&value, NULL);
+  return decoded != NULL ? keep (room, decoded, strlen (decoded)) : keep (room, "", 0);
 }
 
 static void
-keep_member (HeadwayEvent *self, HwJsonSlice name, HwJsonSlice value, char **room)
+keep_member (HeadwayEvent *self, HwJson name, HwJson value, char **room)
 {
-  if (hw_json_slice_is (name, "\"id\"") && hw_json_slice_get_uint64 (value, &self->resume_id))
+  if (hw_json_is (&name, "\"id\"") && hw_json_get_uint (&value, G_MAXUINT64, &self->resume_id))
     self->id = self->id != 0 ? self->id : self->resume_id;
-  else if (hw_json_slice_is (name, "\"resumeId\""))
-    hw_json_slice_get_uint64 (value, &self->resume_id);
-  else if (hw_json_slice_is (name, "\"seq\""))
-    hw_json_slice_get_uint64 (value, &self->id);
-  else if (hw_json_slice_is (name, "\"data\""))
-    self->data = keep_json (room, value);
-  else if (hw_json_slice_is (name, "\"_meta\""))
-    self->meta = keep_json (room, value);
-  else if (hw_json_slice_is (name, "\"topic\""))
+  else if (hw_json_is (&name, "\"resumeId\""))
+    hw_json_get_uint (&value, G_MAXUINT64, &self->resume_id);
+  else if (hw_json_is (&name, "\"seq\""))
+    hw_json_get_uint (&value, G_MAXUINT64, &self->id);
+  else if (hw_json_is (&name, "\"data\""))
+    self->data = keep (room, value.text, value.length);
+  else if (hw_json_is (&name, "\"_meta\""))
+    self->meta = keep (room, value.text, value.length);
+  else if (hw_json_is (&name, "\"topic\""))
     self->topic = keep_text (room, value);
-  else if (hw_json_slice_is (name, "\"type\""))
+  else if (hw_json_is (&name, "\"type\""))
     self->event_type = keep_text (room, value);
-  else if (hw_json_slice_is (name, "\"principal\""))
+  else if (hw_json_is (&name, "\"principal\""))
     self->principal = keep_text (room, value);
-  else if (hw_json_slice_is (name, "\"originatorClientId\""))
+  else if (hw_json_is (&name, "\"originatorClientId\""))
     self->originator = keep_text (room, value);
-  else if (hw_json_slice_is (name, "\"retain\""))
-    self->retain = hw_json_slice_is (value, "true");
+  else if (hw_json_is (&name, "\"retain\""))
+    self->retain = hw_json_is (&value, "true");
 }
 
 /* All members together are no longer than the envelope, so twice its size holds both. */
 HeadwayEvent *
-hw_received_from_envelope (HwJsonSlice json)
+hw_received_from_envelope (HwSlice json)
 {
   HeadwayEvent *self = g_object_new (HEADWAY_TYPE_EVENT, NULL);
   g_autofree char *repaired =
     is_utf8 (json) ? NULL : g_utf8_make_valid (json.text, (gssize) json.length);
-  HwJsonSliceIter iter;
-  HwJsonSlice name, value;
+  HwJsonIter iter;
+  HwJson name, value;
   char *room, *empty;
 
   if (repaired != NULL)
-    json = hw_json_slice_of (repaired);
+    json = hw_slice_of (repaired);
   room = g_malloc (2 * json.length + 1);
   self->is_received = TRUE;
-  self->envelope = keep_json (&room, json);
+  self->envelope = keep (&room, json.text, json.length);
   /* Missing members point at the NUL of the envelope. */
   self->topic = self->event_type = self->principal = self->data = empty = room - 1;
-  hw_json_slice_iter_init (&iter, json);
-  while (hw_json_slice_iter_next (&iter, &name, &value))
+  hw_json_iter_parse (&iter, self->envelope);
+  while (iter.is_object && hw_json_iter_next (&iter, &name, &value))
     keep_member (self, name, value, &room);
   self->timestamp = read_timestamp (self->meta);
   self->priority = read_priority (self->meta);
@@ -316,18 +314,18 @@ hw_received_from_variant (GVariant *tuple, gboolean is_routed)
 static gboolean
 read_draft (HeadwayEvent *self, const char *json, GError **error)
 {
-  HwJsonSliceIter iter;
-  HwJsonSlice name, value;
+  HwJsonIter iter;
+  HwJson name, value;
   g_autoptr (GError) cause = NULL;
 
-  if (!hw_json_slice_iter_init (&iter, hw_json_slice_of (json)) &&
+  if (hw_json_iter_parse (&iter, json) == HW_JSON_INVALID &&
       json[strspn (json, " \t\r\n")] == '{' &&
       !hw_json_validate (json, strlen (json), HW_JSON_DEPTH_MAX + 1, NULL, &cause))
     return hw_failure_refuse (error, HEADWAY_ERROR_INVALID_DATA, _ ("invalid JSON at byte %u"),
                               (guint) hw_error_get_details (cause)->position);
   if (!iter.is_object)
     return hw_failure_refuse (error, HEADWAY_ERROR_INVALID_DATA, _ ("expected a JSON object"));
-  while (hw_json_slice_iter_next (&iter, &name, &value))
+  while (hw_json_iter_next (&iter, &name, &value))
     if (!read_member (self, name, value, error))
       return FALSE;
   return self->data != NULL || hw_failure_refuse (error, HEADWAY_ERROR_INVALID_DATA,
@@ -360,7 +358,7 @@ headway_event_new_from_json (const char *json, HeadwayEvent *defaults, GError **
   /* An event that was published before has its priority in `_meta`. A copy of it keeps that
    * priority, unless the JSON gives another. */
   if (read_priority (self->meta) != 0 &&
-      !hw_json_slice_get_member (hw_json_slice_of (json), "priority", &(HwJsonSlice){ 0 }))
+      !hw_json_text_get_member (json, "priority", &(HwJson){ 0 }))
     self->priority = read_priority (self->meta);
   if (defaults != NULL)
     {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
-#include "base/json-slice.h"
+#include "base/json.h"
 #include <headway.h>
 
 G_BEGIN_DECLS
@@ -51,10 +51,9 @@ struct _HeadwayEvent
 static inline gboolean
 hw_json_text_is_true (const char *object, const char *name)
 {
-  HwJsonSlice value;
+  HwJson value;
 
-  return hw_json_slice_get_member (hw_json_slice_of (object), name, &value) &&
-         hw_json_slice_is (value, "true");
+  return hw_json_text_get_member (object, name, &value) && hw_json_is (&value, "true");
 }
 
 /* Precondition: @json is valid. */
@@ -65,7 +64,7 @@ hw_json_text_is_null (const char *json)
 }
 
 /* Missing members and members of a wrong type are empty. */
-HeadwayEvent *hw_received_from_envelope (HwJsonSlice json);
+HeadwayEvent *hw_received_from_envelope (HwSlice json);
 /* @tuple: (tsssxsa{sv}). */
 HeadwayEvent *hw_received_from_variant (GVariant *tuple, gboolean is_routed);
 

@@ -75,7 +75,7 @@ static void
 on_frame (const HwSseFrame *frame, gpointer user_data)
 {
   HwFeed *feed = user_data;
-  HeadwayEvent *event = hw_received_from_envelope ((HwJsonSlice){ frame->data, frame->length });
+  HeadwayEvent *event = hw_received_from_envelope ((HwSlice){ frame->data, frame->length });
   const char *epoch;
   guint64 id;
 
@@ -95,12 +95,12 @@ end_refused (Feed *self)
   const char *notice = strchr (self->refusal->str, '{');
   g_autofree char *message = NULL;
   GError *error = NULL;
-  HwJsonSlice data, text;
+  HwJson data, text;
 
   if (notice != NULL && strstr (notice, "\"reason\":\"stop\"") != NULL &&
-      hw_json_slice_get_member (hw_json_slice_of (notice), "data", &data) &&
-      hw_json_slice_get_member (data, "message", &text))
-    message = hw_json_slice_dup_string (text);
+      hw_json_text_get_member (notice, "data", &data) &&
+      hw_json_get_member (&data, "message", &text))
+    message = hw_json_dup_string (&text, NULL);
   if (message == NULL)
     {
       end_for_now (self, _ ("headwayd is not accepting more subscribers at the moment"));

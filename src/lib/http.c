@@ -5,7 +5,7 @@
 #include "lib/http.h"
 
 #include "base/file.h"
-#include "base/json-slice.h"
+#include "base/json.h"
 #include "lib/error.h"
 #include "lib/report.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
-#include "base/json-slice.h"
+#include "base/json.h"
 #include "lib/call.h"
 #include "lib/event.h"
 #include <headway.h>
@@ -54,8 +54,8 @@ void hw_call_set_body (HwCall *call, const HwField *fields, GVariant *dict);
 GVariant *hw_options_normalize (const HwField *fields, GVariant *options);
 
 /* A missing member reads as 0, or a floating empty string. */
-guint64 hw_answer_get_number (HwJsonSlice object, const char *name);
-GVariant *hw_answer_get_text (HwJsonSlice object, const char *name);
+guint64 hw_answer_get_number (HwJson object, const char *name);
+GVariant *hw_answer_get_text (HwJson object, const char *name);
 /* @event: the string of an envelope, or the tuple of D-Bus. */
 HeadwayEvent *hw_received_from_result (GVariant *event);
 

@@ -93,13 +93,13 @@ create_removal (const char *topic, const char *event_type, guint64 id)
   HeadwayEvent *removal;
 
   g_string_printf (json, "{\"id\":%" G_GUINT64_FORMAT ",\"v\":1,\"type\":", id);
-  hw_json_slice_append_string (json, event_type, strlen (event_type));
+  hw_json_append_bytes (json, event_type, strlen (event_type));
   g_string_append (json, ",\"data\":null,\"topic\":");
-  hw_json_slice_append_string (json, topic, strlen (topic));
+  hw_json_append_bytes (json, topic, strlen (topic));
   g_string_append_printf (json,
                           ",\"retain\":true,\"_meta\":{\"serverTimestamp\":%" G_GINT64_FORMAT "}}",
                           g_get_real_time () / 1000);
-  removal = hw_received_from_envelope ((HwJsonSlice){ json->str, json->len });
+  removal = hw_received_from_envelope ((HwSlice){ json->str, json->len });
   removal->is_inferred = TRUE;
   return removal;
 }

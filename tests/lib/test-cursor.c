@@ -6,7 +6,7 @@
 static void
 assert_passes (const char *before, const char *envelope, gint64 lost, const char *after)
 {
-  g_autoptr (HeadwayEvent) event = hw_received_from_envelope (hw_json_slice_of (envelope));
+  g_autoptr (HeadwayEvent) event = hw_received_from_envelope (hw_slice_of (envelope));
   char position[HW_POSITION_SIZE];
   HwReadCursor cursor;
 

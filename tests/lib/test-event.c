@@ -12,7 +12,7 @@ test_event (void)
     "\"principal\":\"agent:p\",\"originatorClientId\":\"c\",\"_meta\":{\"k\":1,\"serverTimestamp\":"
     "1500}}";
 
-  event = hw_received_from_envelope (hw_json_slice_of (json));
+  event = hw_received_from_envelope (hw_slice_of (json));
   g_assert_cmpuint (event->id, ==, 7);
   g_assert_cmpuint (event->resume_id, ==, 7);
   g_assert_cmpstr (event->event_type, ==, "kind");
@@ -30,11 +30,10 @@ test_routed_event_has_two_ids (void)
   g_autoptr (HeadwayEvent) first = NULL;
 
   event = hw_received_from_envelope (
-    hw_json_slice_of ("{\"id\":4,\"seq\":9,\"v\":1,\"type\":\"t\",\"data\":1}"));
+    hw_slice_of ("{\"id\":4,\"seq\":9,\"v\":1,\"type\":\"t\",\"data\":1}"));
   g_assert_cmpuint (event->id, ==, 9);
   g_assert_cmpuint (event->resume_id, ==, 4);
-  first =
-    hw_received_from_envelope (hw_json_slice_of ("{\"seq\":1,\"v\":1,\"type\":\"t\",\"data\":1}"));
+  first = hw_received_from_envelope (hw_slice_of ("{\"seq\":1,\"v\":1,\"type\":\"t\",\"data\":1}"));
   g_assert_cmpuint (first->id, ==, 1);
   g_assert_cmpuint (first->resume_id, ==, 0);
 }
@@ -44,8 +43,8 @@ test_synthetic_event_has_no_id (void)
 {
   g_autoptr (HeadwayEvent) event = NULL;
 
-  event = hw_received_from_envelope (
-    hw_json_slice_of ("{\"v\":1,\"type\":\"gap\",\"data\":{\"count\":2}}"));
+  event =
+    hw_received_from_envelope (hw_slice_of ("{\"v\":1,\"type\":\"gap\",\"data\":{\"count\":2}}"));
   g_assert_cmpuint (event->id, ==, 0);
   g_assert_cmpstr (event->event_type, ==, "gap");
   g_assert_cmpuint (hw_json_text_get_uint64 (event->data, "count"), ==, 2);
@@ -62,7 +61,7 @@ test_what_is_broken_is_empty (void)
     {
       g_autoptr (HeadwayEvent) event = NULL;
 
-      event = hw_received_from_envelope (hw_json_slice_of (texts[i]));
+      event = hw_received_from_envelope (hw_slice_of (texts[i]));
       g_assert_cmpuint (event->id, ==, 0);
       g_assert_cmpstr (event->event_type, ==, "");
       g_assert_cmpstr (event->data, ==, "");

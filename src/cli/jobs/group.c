@@ -6,7 +6,7 @@
 #include "cli/jobs/group.h"
 
 #include "base/fields-json.h"
-#include "base/json-slice.h"
+#include "base/json.h"
 #include "base/operations.h"
 #include "base/zone.h"
 #include "cli/dbus.h"
@@ -231,7 +231,7 @@ describe_limits (GVariant *group)
 static void
 append_string (GString *json, const char *text)
 {
-  hw_json_slice_append_string (json, text, strlen (text));
+  hw_json_append_bytes (json, text, strlen (text));
 }
 
 void

@@ -33,7 +33,7 @@ hw_cli_job_append_json (GString *out, const HwCliJob *job)
     g_string_append_printf (out, ",\"durationMs\":%s",
                             HW_CLI_NUMBER ((guint64) job->duration_us / 1000));
   if (job->bus != NULL)
-    hw_json_slice_append_string (g_string_append (out, ",\"bus\":"), job->bus, strlen (job->bus));
+    hw_json_append_bytes (g_string_append (out, ",\"bus\":"), job->bus, strlen (job->bus));
   /* A result or a progress may have line breaks between its tokens. */
   for (char *at = out->str + start; (at = strpbrk (at, "\r\n")) != NULL;)
     *at = ' ';
@@ -45,9 +45,9 @@ hw_cli_job_append_json (GString *out, const HwCliJob *job)
 /* Returns: (transfer full): the value of @json if that is a JSON string, and otherwise @json
  * itself. */
 static char *
-unquote (HwJsonSlice json)
+unquote (HwJson json)
 {
-  char *text = *json.text == '"' ? hw_json_slice_dup_string (json) : NULL;
+  char *text = *json.text == '"' ? hw_json_dup_string (&json, NULL) : NULL;
 
   return text != NULL ? text : g_strndup (json.text, json.length);
 }
@@ -125,11 +125,11 @@ hw_cli_job_append_details (GString *out, const HwCliJob *job)
     { _ ("type"), unquote (job->type) },
     { _ ("principal"), unquote (job->principal) },
     { _ ("data"), g_strndup (job->data.text, job->data.length) },
-    { _ ("progress"), unquote (hw_json_slice_of (info->progress)) },
+    { _ ("progress"), unquote (hw_json_parse (info->progress)) },
     { info->status == HW_STATUS_DONE ? _ ("last error") : _ ("reason"), g_strdup (info->reason) },
     { _ ("stack"), g_strdup (info->stack) },
     { _ ("result"), info->is_result_expired ? g_strdup (_ ("(no longer kept)"))
-                                            : unquote (hw_json_slice_of (info->result)) },
+                                            : unquote (hw_json_parse (info->result)) },
   };
 
   for (gsize i = 0; i < G_N_ELEMENTS (facts); i++)
@@ -189,7 +189,7 @@ dup_error (const HwCliJob *job)
 static char *
 dup_hold (const HwCliJob *job)
 {
-  HwJsonSlice at, after;
+  HwJson at, after;
   guint64 at_ms = 0;
   g_autofree char *time = NULL;
 
@@ -199,13 +199,13 @@ dup_hold (const HwCliJob *job)
     return g_strdup (job->info.reason);
   if (job->info.status != HW_STATUS_WAITING)
     return NULL;
-  if (hw_json_slice_get_member (job->meta, "at", &at) && hw_json_slice_get_uint64 (at, &at_ms) &&
+  if (hw_json_get_member (&job->meta, "at", &at) && hw_json_get_uint (&at, G_MAXUINT64, &at_ms) &&
       (gint64) at_ms * 1000 > g_get_real_time ())
     {
       time = hw_cli_format_time ((gint64) at_ms * 1000);
       return g_strdup_printf (_ ("waits until %s"), time);
     }
-  if (!hw_json_slice_get_member (job->meta, "after", &after) || after.length < 3)
+  if (!hw_json_get_member (&job->meta, "after", &after) || after.length < 3)
     return NULL;
   /* `after` is a JSON array of ids. Show it without its brackets. */
   time = g_strndup (after.text + 1, after.length - 2);
@@ -228,7 +228,7 @@ dup_note (const HwCliJob *job, char *running_time)
    * one worker. That progress is an empty string except in the pause between two attempts. */
   for (gsize i = 0; note == NULL && i < (is_command ? 1 : G_N_ELEMENTS (texts)); i++)
     if (*texts[i] != '\0' && !(is_command && g_str_equal (texts[i], "\"\"")))
-      note = unquote (hw_json_slice_of (texts[i]));
+      note = unquote (hw_json_parse (texts[i]));
   if (note == NULL && wait_us > 0)
     {
       g_autofree char *error = dup_error (job);

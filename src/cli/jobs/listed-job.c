@@ -66,26 +66,26 @@ hw_cli_job_free (HwCliJob *self)
 void
 hw_cli_job_parse_event (HwCliJob *self)
 {
-  HwJsonSliceIter iter;
-  HwJsonSlice name, value;
+  HwJsonIter iter;
+  HwJson name, value;
   guint64 time_ms;
 
-  self->topic = self->type = self->principal = self->data = self->meta = hw_json_slice_of ("");
-  if (!hw_json_slice_iter_init (&iter, hw_json_slice_of (self->event)))
+  self->topic = self->type = self->principal = self->data = self->meta = hw_json_parse ("");
+  if (hw_json_iter_parse (&iter, self->event) != HW_JSON_OBJECT)
     return;
-  while (hw_json_slice_iter_next (&iter, &name, &value))
-    if (hw_json_slice_is (name, "\"topic\""))
+  while (hw_json_iter_next (&iter, &name, &value))
+    if (hw_json_is (&name, "\"topic\""))
       self->topic = value;
-    else if (hw_json_slice_is (name, "\"type\""))
+    else if (hw_json_is (&name, "\"type\""))
       self->type = value;
-    else if (hw_json_slice_is (name, "\"principal\""))
+    else if (hw_json_is (&name, "\"principal\""))
       self->principal = value;
-    else if (hw_json_slice_is (name, "\"data\""))
+    else if (hw_json_is (&name, "\"data\""))
       self->data = value;
-    else if (hw_json_slice_is (name, "\"_meta\""))
+    else if (hw_json_is (&name, "\"_meta\""))
       self->meta = value;
-  if (hw_json_slice_get_member (self->meta, "serverTimestamp", &value) &&
-      hw_json_slice_get_uint64 (value, &time_ms))
+  if (hw_json_get_member (&self->meta, "serverTimestamp", &value) &&
+      hw_json_get_uint (&value, G_MAXUINT64, &time_ms))
     self->published_ms = (gint64) time_ms;
 }
 

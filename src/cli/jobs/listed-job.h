@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
-#include "base/json-slice.h"
+#include "base/json.h"
 #include "base/operations.h"
 #include "cli/cli.h"
 
@@ -21,7 +21,7 @@ typedef struct
   const char *event; /* the envelope */
 
   /* Members of the envelope, after hw_cli_job_parse_event(). */
-  HwJsonSlice topic, type, principal, data, meta;
+  HwJson topic, type, principal, data, meta;
   gint64 published_ms; /* since 1970, or 0 */
 
   /* Of a finished command of `headway run`; see hw_run_complete_job(). */

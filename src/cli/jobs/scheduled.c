@@ -3,7 +3,7 @@
  * they became due. */
 #include "config.h"
 
-#include "base/json-slice.h"
+#include "base/json.h"
 #include "cli/dbus.h"
 
 #include <glib/gi18n.h>
@@ -32,7 +32,7 @@ append_member (GString *out, const char *name, const char *text)
   if (text == NULL)
     return;
   g_string_append_printf (out, ",\"%s\":", name);
-  hw_json_slice_append_string (out, text, strlen (text));
+  hw_json_append_bytes (out, text, strlen (text));
 }
 
 static void

@@ -3,7 +3,7 @@
 
 #include "cli/jobs/unclaimed.h"
 
-#include "base/json-slice.h"
+#include "base/json.h"
 #include "cli/dbus.h"
 #include "cli/jobs/unmatched.h"
 

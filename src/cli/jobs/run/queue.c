@@ -3,7 +3,7 @@
 
 #include "cli/jobs/run/queue.h"
 
-#include "base/json-slice.h"
+#include "base/json.h"
 #include "cli/dbus.h"
 
 #include <errno.h>
@@ -553,10 +553,9 @@ HwRunJob *
 hw_run_queue_load_listed (HwRunQueue *self, GVariant *listed)
 {
   g_autofree char *json = hw_cli_dbus_dup_text (listed, "event");
-  HwJsonSlice meta;
-  g_autofree char *text = hw_json_slice_get_member (hw_json_slice_of (json), "_meta", &meta)
-                            ? g_strndup (meta.text, meta.length)
-                            : NULL;
+  HwJson meta;
+  g_autofree char *text =
+    hw_json_text_get_member (json, "_meta", &meta) ? g_strndup (meta.text, meta.length) : NULL;
 
   return hw_run_job_load_event (self->folder, hw_cli_dbus_get_number (listed, "id"), text, NULL);
 }

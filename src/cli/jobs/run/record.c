@@ -3,7 +3,7 @@
 
 #include "cli/jobs/run/record.h"
 
-#include "base/json-slice.h"
+#include "base/json.h"
 #include "base/random.h"
 #include "cli/dbus.h"
 #include "cli/jobs/run/queue.h"

@@ -3,7 +3,7 @@
 
 #include "cli/jobs/run/submission.h"
 
-#include "base/json-slice.h"
+#include "base/json.h"
 #include "cli/dbus.h"
 #include "cli/jobs/run/items.h"
 #include "cli/jobs/run/launcher.h"
@@ -194,7 +194,7 @@ pack (HwRunSubmission *self, Parcel *parcel, guint64 index, HwRunRow row, const 
   g_autoptr (GString) data = g_string_new (NULL);
   HeadwayEvent *event;
 
-  hw_json_slice_append_string (data, line, strlen (line));
+  hw_json_append_bytes (data, line, strlen (line));
   event = headway_event_new (self->topic, data->str);
   headway_event_set_meta (event, meta);
   headway_event_set_priority (event, command->priority);

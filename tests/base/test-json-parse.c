@@ -1,28 +1,22 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #include "config.h"
 
-#include "base/json-slice.h"
+#include "base/json.h"
 
 #include <string.h>
-
-static HwJsonSlice
-slice (const char *text)
-{
-  return (HwJsonSlice){ text, strlen (text) };
-}
 
 /* All members as `name=value` and LF; `broken` at the end where the text is. */
 static char *
 walk (const char *text)
 {
   GString *seen = g_string_new (NULL);
-  HwJsonSliceIter iter;
-  HwJsonSlice key;
-  HwJsonSlice value;
+  HwJsonIter iter;
+  HwJson key = { 0 };
+  HwJson value;
 
-  if (!hw_json_slice_iter_init (&iter, slice (text)))
+  if (hw_json_iter_parse (&iter, text) == HW_JSON_INVALID)
     g_string_append (seen, "none");
-  while (hw_json_slice_iter_next (&iter, &key, &value))
+  while (hw_json_iter_next (&iter, &key, &value))
     g_string_append_printf (seen, "%.*s=%.*s\n", (int) key.length, key.length > 0 ? key.text : "",
                             (int) value.length, value.text);
   return g_string_free (seen, FALSE);
@@ -56,7 +50,7 @@ test_last_of_equal_names (void)
 static void
 test_broken_texts_end (void)
 {
-  static const char *const texts[] = { "",           "1",          "{",
+  static const char *const texts[] = { "",           "1 1",        "{",
                                        "{\"a\"",     "{\"a\":}",   "{\"a\":\"x\\",
                                        "{\"a\":[{]", "{\"a\":1",   "{\"a\":1 2}",
                                        "{\"a\":1,}", "{\"a\":1}x", "{a:1}" };
@@ -78,7 +72,8 @@ test_deep_nesting_needs_no_stack (void)
 static void
 assert_string (const char *json, const char *expected)
 {
-  g_autofree char *text = hw_json_slice_dup_string (slice (json));
+  HwJson value = hw_json_parse (json);
+  g_autofree char *text = hw_json_dup_string (&value, NULL);
 
   g_assert_cmpstr (text, ==, expected);
 }
@@ -109,9 +104,17 @@ test_append_string_repairs (void)
   const char bytes[] = "a\"\\\n\0\303\244\377\342\202";
   g_autoptr (GString) json = g_string_new (NULL);
 
-  g_assert_cmpuint (hw_json_slice_append_string (json, bytes, sizeof bytes - 1), ==, 3);
+  g_assert_cmpuint (hw_json_append_bytes (json, bytes, sizeof bytes - 1), ==, 3);
   g_assert_cmpstr (json->str, ==,
                    "\"a\\\"\\\\\\n\\u0000\303\244\357\277\275\357\277\275\357\277\275\"");
+}
+
+static gboolean
+get_number (const char *text, guint64 *number)
+{
+  HwJson value = hw_json_parse (text);
+
+  return hw_json_get_uint (&value, G_MAXUINT64, number);
 }
 
 static void
@@ -119,37 +122,36 @@ test_numbers (void)
 {
   guint64 number;
 
-  g_assert_true (hw_json_slice_get_uint64 (slice ("9007199254740991"), &number));
+  g_assert_true (get_number ("9007199254740991", &number));
   g_assert_cmpuint (number, ==, G_GUINT64_CONSTANT (9007199254740991));
-  g_assert_false (hw_json_slice_get_uint64 (slice ("1.5"), &number));
-  g_assert_false (hw_json_slice_get_uint64 (slice ("-1"), &number));
-  g_assert_false (hw_json_slice_get_uint64 (slice ("null"), &number));
-  g_assert_false (hw_json_slice_get_uint64 (slice ("99999999999999999999999999"), &number));
+  g_assert_false (get_number ("1.5", &number));
+  g_assert_false (get_number ("-1", &number));
+  g_assert_false (get_number ("null", &number));
+  g_assert_false (get_number ("99999999999999999999999999", &number));
 }
 
 static void
 test_get_member (void)
 {
-  HwJsonSlice value;
+  HwJson value;
 
-  g_assert_true (
-    hw_json_slice_get_member (slice ("{\"x\":{\"d\":1},\"d\\u0061ta\":[2]}"), "data", &value));
+  g_assert_true (hw_json_text_get_member ("{\"x\":{\"d\":1},\"d\\u0061ta\":[2]}", "data", &value));
   g_assert_cmpmem (value.text, value.length, "[2]", 3);
-  g_assert_false (hw_json_slice_get_member (slice ("{\"x\":{\"data\":1}}"), "data", &value));
-  g_assert_false (hw_json_slice_get_member (slice ("[1]"), "data", &value));
+  g_assert_false (hw_json_text_get_member ("{\"x\":{\"data\":1}}", "data", &value));
+  g_assert_false (hw_json_text_get_member ("[1]", "data", &value));
 }
 
 int
 main (int argc, char **argv)
 {
   g_test_init (&argc, &argv, NULL);
-  g_test_add_func ("/json-slice/members-are-slices", test_members_are_slices);
-  g_test_add_func ("/json-slice/broken-texts-end", test_broken_texts_end);
-  g_test_add_func ("/json-slice/deep-nesting-needs-no-stack", test_deep_nesting_needs_no_stack);
-  g_test_add_func ("/json-slice/strings", test_strings);
-  g_test_add_func ("/json-slice/append-string-repairs", test_append_string_repairs);
-  g_test_add_func ("/json-slice/numbers", test_numbers);
-  g_test_add_func ("/json-slice/get-member", test_get_member);
-  g_test_add_func ("/json-slice/last-of-equal-names", test_last_of_equal_names);
+  g_test_add_func ("/json-parse/members-are-slices", test_members_are_slices);
+  g_test_add_func ("/json-parse/broken-texts-end", test_broken_texts_end);
+  g_test_add_func ("/json-parse/deep-nesting-needs-no-stack", test_deep_nesting_needs_no_stack);
+  g_test_add_func ("/json-parse/strings", test_strings);
+  g_test_add_func ("/json-parse/append-string-repairs", test_append_string_repairs);
+  g_test_add_func ("/json-parse/numbers", test_numbers);
+  g_test_add_func ("/json-parse/get-member", test_get_member);
+  g_test_add_func ("/json-parse/last-of-equal-names", test_last_of_equal_names);
   return g_test_run ();
 }
