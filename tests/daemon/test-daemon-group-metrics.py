@@ -99,7 +99,7 @@ class MetricsTest(JobsCase):
         self.call("POST", "b/events", event(left - 300, principal="a"))
         self.assertEqual(room()[1], 0)
         self.call("DELETE", "b")
-        self.assertNotIn('bus="b"', self.scrape())
+        wait_until(lambda: 'bus="b"' not in self.scrape(), "the store to take the close")
 
     def test_queues_have_series_without_a_group_for_those_who_may_use_them(self):
         def queues(token=None):

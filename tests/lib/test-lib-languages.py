@@ -49,7 +49,7 @@ def build(name, prelude="", packages=""):
         raise unittest.SkipTest("the Vala binding is missing")
     path.write_text(prelude + PROGRAMS[name])
     compilers = {".c": f"cc -Wall -Werror $0 -o $0.out $(pkg-config --cflags --libs headway-1 {packages})",
-                 ".vala": "valac --quiet -X -w --vapidir $LIBRARY_DIR --pkg headway-1 $0 -o $0.out"}
+                 ".vala": "valac --quiet -X -w -X -Wno-incompatible-pointer-types --vapidir $LIBRARY_DIR --pkg headway-1 $0 -o $0.out"}
     if path.suffix not in compilers:
         return {".py": [sys.executable, "-u", path], ".js": ["gjs", "-m", path]}[path.suffix]
     subprocess.run(["sh", "-c", compilers[path.suffix], name], cwd=FOLDER.name, stdout=sys.stderr, check=True)

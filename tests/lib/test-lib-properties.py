@@ -149,7 +149,7 @@ class Ranges(Case):
         self.compile_and_check(
             "trials.vala",
             f"void main () {{\n{write_trials(to_vala)}\n}}",
-            'valac --quiet -X -w --vapidir "$LIBRARY_DIR" --pkg headway-1 trials.vala',
+            'valac --quiet -X -w -X -Wno-incompatible-pointer-types --vapidir "$LIBRARY_DIR" --pkg headway-1 trials.vala',
         )
 
     def test_c(self):
