@@ -7,108 +7,42 @@
 
 #include <string.h>
 
-#define UTF8_BOM "\xef\xbb\xbf"
-
-/* Bytes that are examined in a text without a byte order mark. */
-#define SAMPLE_BYTES 1024
-
-/* In UTF-16, Latin, Greek, Cyrillic, Hebrew and Arabic letters have a high byte below this. In
- * UTF-8, such bytes are control characters that text does not use. */
-#define HIGH_BYTE_LIMIT '\t'
+/* Bytes of a text that hw_text_quote() shows. */
+#define QUOTED_BYTES_MAX 64
 
 static gboolean
-starts_with (const char *text, gsize length, const char *prefix, gsize prefix_length)
+starts_with (const char *text, gsize length, const char *prefix)
 {
-  return length >= prefix_length && memcmp (text, prefix, prefix_length) == 0;
+  return length >= strlen (prefix) && memcmp (text, prefix, strlen (prefix)) == 0;
 }
 
-/* Whether at least two code units of @width bytes, and three quarters of all, look like letters
- * whose low byte is at the offset @low. */
-static gboolean
-has_wide_letters (const guchar *text, gsize length, gsize width, gsize low)
+gboolean
+hw_text_check (const char *text, gsize length, GError **error)
 {
-  gsize n_units = length / width;
-  gsize n_letters = 0;
+  gboolean has_mark =
+    starts_with (text, length, "\xff\xfe") || starts_with (text, length, "\xfe\xff");
+  const char *fault = has_mark ? text : memchr (text, '\0', length);
 
-  for (gsize unit = 0; unit < n_units; unit++)
-    {
-      gboolean is_letter = TRUE;
-
-      for (gsize i = 0; i < width; i++)
-        is_letter = is_letter && (text[unit * width + i] >= HIGH_BYTE_LIMIT) == (i == low);
-      n_letters += is_letter ? 1 : 0;
-    }
-  return n_letters >= 2 && 4 * n_letters >= 3 * n_units;
-}
-
-/* Whether @text has a newline in UTF-16. That is the only reliable sign of Chinese or Japanese in
- * that encoding, whose other bytes can look like anything. Text with a run of NUL bytes, such as a
- * crash leaves in a log file, does not count. */
-static gboolean
-has_wide_newline (const guchar *text, gsize length, gsize low)
-{
-  gboolean is_found = FALSE;
-
-  for (gsize i = 0; i + 1 < length; i += 2)
-    {
-      if (text[i] == '\0' && text[i + 1] == '\0')
-        return FALSE;
-      is_found = is_found || (text[i + low] == '\n' && text[i + 1 - low] == '\0');
-    }
-  return is_found;
-}
-
-static const char *
-guess_wide_encoding (const guchar *text, gsize length)
-{
-  if (length < 4 || (MIN (MIN (text[0], text[1]), MIN (text[2], text[3])) >= HIGH_BYTE_LIMIT &&
-                     memchr (text, '\0', length) == NULL))
-    return NULL;
-  if (has_wide_letters (text, length, 4, 0))
-    return "UTF-32LE";
-  if (has_wide_letters (text, length, 4, 3))
-    return "UTF-32BE";
-  if (has_wide_letters (text, length, 2, 0))
-    return "UTF-16LE";
-  if (has_wide_letters (text, length, 2, 1))
-    return "UTF-16BE";
-  if (has_wide_newline (text, length, 0))
-    return "UTF-16LE";
-  return has_wide_newline (text, length, 1) ? "UTF-16BE" : NULL;
-}
-
-/* Returns: (nullable): the name that iconv has for the encoding. */
-static const char *
-detect_wide_encoding (const char *text, gsize length)
-{
-  if (starts_with (text, length, "\xff\xfe\0\0", 4) ||
-      starts_with (text, length, "\0\0\xfe\xff", 4))
-    return "UTF-32";
-  if (starts_with (text, length, "\xff\xfe", 2) || starts_with (text, length, "\xfe\xff", 2))
-    return "UTF-16";
-  return guess_wide_encoding ((const guchar *) text, MIN (length, SAMPLE_BYTES));
+  if (fault == NULL)
+    return TRUE;
+  g_set_error (error, HW_ERROR, HW_ERROR_INVALID_DATA,
+               "expected UTF-8 text, but found %s; convert UTF-16 with \"iconv -f UTF-16 -t "
+               "UTF-8\", or give a list like that of \"find -print0\" to the option --null",
+               has_mark ? "the byte order mark of another encoding" : "a NUL byte");
+  if (error != NULL)
+    hw_error_get_details (*error)->position = fault - text;
+  return FALSE;
 }
 
 gboolean
 hw_text_skip_bom (const char **text, gsize *length, GError **error)
 {
-  const char *encoding = detect_wide_encoding (*text, *length);
-  const char *end;
-
-  if (encoding != NULL)
+  if (!hw_text_check (*text, MIN (*length, HW_TEXT_START_BYTES), error))
+    return FALSE;
+  if (starts_with (*text, *length, HW_TEXT_BOM))
     {
-      g_set_error (error, HW_ERROR, HW_ERROR_INVALID_DATA,
-                   "expected UTF-8, but the text is %s; convert it with \"iconv -f %s -t UTF-8\"",
-                   encoding, encoding);
-      if (error != NULL)
-        hw_error_get_details (*error)->position =
-          g_utf8_validate_len (*text, *length, &end) ? 0 : end - *text;
-      return FALSE;
-    }
-  if (starts_with (*text, *length, UTF8_BOM, strlen (UTF8_BOM)))
-    {
-      *text += strlen (UTF8_BOM);
-      *length -= strlen (UTF8_BOM);
+      *text += strlen (HW_TEXT_BOM);
+      *length -= strlen (HW_TEXT_BOM);
     }
   return TRUE;
 }
@@ -123,22 +57,93 @@ hw_text_trim_line_end (const char *text, gsize length)
   return length;
 }
 
-char *
-hw_text_escape_controls (const char *text)
+/* Whether a terminal might do something else with @c than show it. Controls do, separators of lines
+ * and paragraphs, and the invisible marks that turn the order of writing around. The joiners stay,
+ * because emoji and some scripts are wrong without them. */
+static gboolean
+is_harmful (gunichar c)
 {
-  g_autofree char *valid = g_utf8_make_valid (text, -1);
-  GString *shown = g_string_new (NULL);
-
-  for (const char *at = valid; *at != '\0'; at = g_utf8_next_char (at))
+  if (c < 0x20 || (c >= 0x7f && c < 0xa0))
+    return TRUE;
+  if (c == 0x200c || c == 0x200d)
+    return FALSE;
+  switch ((int) g_unichar_type (c))
     {
-      gunichar character = g_utf8_get_char (at);
-
-      if (character == ' ' || (g_unichar_isprint (character) && !g_unichar_isspace (character)))
-        g_string_append_unichar (shown, character);
-      else
-        g_string_append_printf (shown, "\\u%04x", character);
+    case G_UNICODE_FORMAT:
+    case G_UNICODE_LINE_SEPARATOR:
+    case G_UNICODE_PARAGRAPH_SEPARATOR:
+      return TRUE;
+    default:
+      return FALSE;
     }
-  return g_string_free (shown, FALSE);
+}
+
+void
+hw_text_append_escaped (GString *line, const char *text, gssize length)
+{
+  const char *end = text + (length < 0 ? (gssize) strlen (text) : length);
+
+  for (const char *p = text; p < end;)
+    {
+      const char *start = p;
+      gunichar c;
+
+      while (p < end && (guchar) *p >= 0x20 && (guchar) *p < 0x7f)
+        p++;
+      g_string_append_len (line, start, p - start);
+      if (p == end)
+        return;
+      c = *p == '\0' ? 0 : g_utf8_get_char_validated (p, end - p);
+      if (c == (gunichar) -1 || c == (gunichar) -2)
+        {
+          g_string_append_printf (line, "\\x%02x", (guint) (guchar) *p++);
+          continue;
+        }
+      if (is_harmful (c))
+        g_string_append_printf (line, "\\u%04x", c);
+      else
+        g_string_append_unichar (line, c);
+      p = g_utf8_next_char (p);
+    }
+}
+
+char *
+hw_text_escape (const char *text, gssize length)
+{
+  GString *line = g_string_new (NULL);
+
+  hw_text_append_escaped (line, text, length);
+  return g_string_free (line, FALSE);
+}
+
+gsize
+hw_text_cut (const char *text, gsize length, gsize max)
+{
+  if (length <= max)
+    return length;
+  /* A character has at most three continuation bytes. */
+  for (guint i = 0; i < 3 && max > 0 && ((guchar) text[max] & 0xc0) == 0x80; i++)
+    max--;
+  return max;
+}
+
+char *
+hw_text_quote (const char *text, gssize length)
+{
+  gsize whole = length < 0 ? strlen (text) : (gsize) length;
+  gsize shown = hw_text_cut (text, whole, QUOTED_BYTES_MAX);
+  GString *quoted = g_string_new ("\"");
+  gsize start = 0;
+
+  for (gsize i = 0; i < shown; i++)
+    if (text[i] == '"' || text[i] == '\\')
+      {
+        hw_text_append_escaped (quoted, text + start, (gssize) (i - start));
+        g_string_append_c (quoted, '\\');
+        start = i;
+      }
+  hw_text_append_escaped (quoted, text + start, (gssize) (shown - start));
+  return g_string_free (g_string_append (quoted, shown < whole ? "…\"" : "\""), FALSE);
 }
 
 const char *

@@ -5,28 +5,33 @@
 
 G_BEGIN_DECLS
 
-/* Helpers for text from other systems: byte order marks, wide encodings, line ends and invisible
- * characters. A function that takes a length needs no terminating NUL. */
+/* Helpers for text from other systems: byte order marks, line ends and invisible characters. A
+ * function that takes a length needs no terminating NUL. */
 
-/**
- * hw_text_skip_bom:
- * @text: (inout): the start of a file or body, or the first line of a stream
- * @length: (inout): bytes of @text
- *
- * Skips a UTF-8 byte order mark. Does not validate the rest as UTF-8.
- *
- * Returns: FALSE with HW_ERROR_INVALID_DATA if the text is UTF-16 or UTF-32, with or without a byte
- *   order mark. The message names the encoding and the command that converts it. The position in
- *   the details is that of the first NUL or other byte that is not UTF-8 text, or else 0.
- */
+#define HW_TEXT_BOM "\xef\xbb\xbf"
+
+/* A NUL in so many bytes at the start of an input shows that it is not UTF-8 text. */
+#define HW_TEXT_START_BYTES 1024
+
+/* Fails with HW_ERROR_INVALID_DATA, whose details have the position, if @text has a NUL or starts
+ * with the byte order mark of UTF-16 or UTF-32. Does not validate it as UTF-8. */
+gboolean hw_text_check (const char *text, gsize length, GError **error);
+/* Applies hw_text_check() to the first HW_TEXT_START_BYTES, and skips a UTF-8 byte order mark.
+ * @text, @length: (inout). */
 gboolean hw_text_skip_bom (const char **text, gsize *length, GError **error);
 
 /* Returns the length of @text without one trailing LF, CRLF or CR. */
 gsize hw_text_trim_line_end (const char *text, gsize length);
 
-/* Makes @text safe for a line of a log: valid UTF-8, with `\uXXXX` for characters that could end
- * the line or change how it is shown. Returns: (transfer full). */
-char *hw_text_escape_controls (const char *text);
+/* Appends bytes from outside on one line, where they cannot control a terminal. A control character
+ * becomes `\u001b`, and a byte that is not UTF-8 becomes `\xff`. @length: -1 up to the NUL. */
+void hw_text_append_escaped (GString *line, const char *text, gssize length);
+char *hw_text_escape (const char *text, gssize length);
+/* Returns the length of @text when it is cut to at most @max bytes, between two characters. */
+gsize hw_text_cut (const char *text, gsize length, gsize max);
+/* Returns: (transfer full): the start of @text in double quotes, for a message. It is escaped as
+ * above, and so are quotes and backslashes. @length: -1 up to the NUL. */
+char *hw_text_quote (const char *text, gssize length);
 
 /* Returns: (nullable): the name of the no-break space that @text starts with, for a message. */
 const char *hw_text_name_no_break_space (const char *text, gsize length);

@@ -2,6 +2,7 @@
 /* `headway access`: says who may do what, and why. */
 #include "config.h"
 
+#include "base/text.h"
 #include "cli/cli.h"
 
 #include <glib/gi18n.h>
@@ -49,6 +50,17 @@ list_names (const char *who)
   return g_string_free (names, FALSE);
 }
 
+static int
+print_explanation (const char *text)
+{
+  g_auto (GStrv) lines = g_strsplit (text, "\n", -1);
+  g_autoptr (GString) shown = g_string_new (NULL);
+
+  for (char **line = lines; *line != NULL; line++)
+    hw_text_append_escaped (g_string_append (shown, line > lines ? "\n" : ""), *line, -1);
+  return hw_cli_print_line (shown->str);
+}
+
 int
 hw_cli_access (HwCli *cli, char **argv)
 {
@@ -94,6 +106,6 @@ hw_cli_access (HwCli *cli, char **argv)
   if (reply == NULL)
     return hw_cli_fail (error);
   g_variant_get (reply, "(b&s)", &is_allowed, &text);
-  status = hw_cli_print_line (text);
+  status = print_explanation (text);
   return is_allowed ? status : HW_CLI_EXIT_FAILED;
 }

@@ -2,6 +2,7 @@
 /* `headway buses`: lists the buses. */
 #include "config.h"
 
+#include "base/text.h"
 #include "cli/dbus.h"
 #include "cli/info.h"
 #include "cli/top-view.h"
@@ -64,7 +65,7 @@ print_table (GVariant *buses)
     {
       g_autoptr (GVariant) bus = g_variant_get_child_value (buses, i);
       g_autofree char *name = hw_cli_dbus_dup_text (bus, "name");
-      g_autofree char *shown = hw_cli_neutralise (name, -1);
+      g_autofree char *shown = hw_text_escape (name, -1);
 
       g_string_append_printf (table, "\n%-*s  %*" G_GUINT64_FORMAT "  %*" G_GUINT64_FORMAT, width,
                               shown, digits, hw_cli_dbus_get_number (bus, "first-event-id"), digits,

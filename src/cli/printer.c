@@ -6,6 +6,7 @@
 #include "cli/printer.h"
 
 #include "base/json.h"
+#include "base/text.h"
 #include "base/zone.h"
 #include "cli/cli.h"
 
@@ -20,7 +21,7 @@ append_coloured (GString *out, const char *text, const char *colour)
 {
   if (colour != NULL)
     g_string_append_printf (out, "\033[%sm", colour);
-  hw_cli_append_neutralised (out, text, -1);
+  hw_text_append_escaped (out, text, -1);
   if (colour != NULL)
     g_string_append (out, "\033[0m");
 }
@@ -69,7 +70,7 @@ append_line (GString *out, HeadwayEvent *event, gboolean colour, gboolean dates)
     }
   append_coloured (out, *principal != '\0' ? principal : "system", colour ? "32" : NULL);
   g_string_append (out, "  ");
-  hw_cli_append_neutralised (out, headway_event_get_data (event), -1);
+  hw_text_append_escaped (out, headway_event_get_data (event), -1);
   g_string_append_c (out, '\n');
 }
 
@@ -82,7 +83,7 @@ hw_cli_printer_append_json (GString *out, HeadwayEvent *event)
   g_string_append_c (out, '\n');
 }
 
-/* Appends @text as hw_cli_append_neutralised() does, but keeps its line breaks and tabs. */
+/* Appends @text as hw_text_append_escaped() does, but keeps its line breaks and tabs. */
 static void
 append_for_terminal (GString *out, const GString *text)
 {
@@ -91,11 +92,11 @@ append_for_terminal (GString *out, const GString *text)
   for (gsize i = 0; i < text->len; i++)
     if (text->str[i] == '\n' || text->str[i] == '\t')
       {
-        hw_cli_append_neutralised (out, text->str + start, (gssize) (i - start));
+        hw_text_append_escaped (out, text->str + start, (gssize) (i - start));
         g_string_append_c (out, text->str[i]);
         start = i + 1;
       }
-  hw_cli_append_neutralised (out, text->str + start, (gssize) (text->len - start));
+  hw_text_append_escaped (out, text->str + start, (gssize) (text->len - start));
 }
 
 void

@@ -7,7 +7,9 @@
 
 #include "base/json.h"
 #include "base/limits.h"
+#include "base/text.h"
 #include "cli/info.h"
+#include "cli/jobs/cells.h"
 #include "cli/jobs/group.h"
 
 #include <glib/gi18n.h>
@@ -70,57 +72,28 @@ table_add_row (Table *self, gboolean is_alarming, guint64 weight, char **cells)
   *row = (Row){ g_new0 (char *, self->n_columns + 1), is_alarming, weight };
   for (guint i = 0; i < self->n_columns; i++)
     {
-      row->cells[i] = hw_cli_neutralise (cells[i], -1);
+      row->cells[i] = hw_text_escape (cells[i], -1);
       g_free (cells[i]);
     }
   g_ptr_array_add (self->rows, row);
 }
 
-static guint
-get_char_width (gunichar c)
-{
-  if (g_unichar_iszerowidth (c))
-    return 0;
-  return g_unichar_iswide (c) ? 2 : 1;
-}
-
-static guint
-get_width (const char *text)
-{
-  guint width = 0;
-
-  for (const char *p = text; *p != '\0'; p = g_utf8_next_char (p))
-    width += get_char_width (g_utf8_get_char (p));
-  return width;
-}
-
 void
 hw_cli_top_view_append_fitted (GString *line, const char *text, guint width, gboolean to_the_right)
 {
-  guint whole = get_width (text);
-  guint used = 0;
+  guint whole = hw_cli_measure (text);
+  g_autofree char *cut = NULL;
 
   if (width == 0)
     return;
-  if (to_the_right && whole < width)
-    g_string_append_printf (line, "%*s", (int) (width - whole), "");
-  for (const char *p = text; *p != '\0'; p = g_utf8_next_char (p))
-    {
-      gunichar c = g_utf8_get_char (p);
-
-      /* A cut text leaves its last column to the "~". */
-      if (used + get_char_width (c) > (whole > width ? width - 1 : width))
-        break;
-      used += get_char_width (c);
-      g_string_append_unichar (line, c);
-    }
+  /* A cut text leaves its last column to the "~". */
   if (whole > width)
-    {
-      g_string_append_c (line, '~');
-      used++;
-    }
-  if (used < width && !(to_the_right && whole <= width))
-    g_string_append_printf (line, "%*s", (int) (width - used), "");
+    text = cut =
+      g_strdup_printf ("%.*s~", (int) (hw_cli_skip_cells (text, width - 1) - text), text);
+  if (to_the_right && whole < width)
+    g_string_append_printf (line, "%*s%s", (int) (width - whole), "", text);
+  else
+    hw_cli_append_cell (line, text, width, width);
 }
 
 /* gettext returns the head of the catalogue for "". */
@@ -138,10 +111,10 @@ choose_widths (Table *self, guint width)
 
   for (guint i = 1; i < self->n_columns; i++)
     {
-      widths[i] = get_width (translate (self->columns[i].heading));
+      widths[i] = hw_cli_measure (translate (self->columns[i].heading));
       for (guint j = 0; j < self->rows->len; j++)
         widths[i] =
-          MAX (widths[i], get_width (((Row *) g_ptr_array_index (self->rows, j))->cells[i]));
+          MAX (widths[i], hw_cli_measure (((Row *) g_ptr_array_index (self->rows, j))->cells[i]));
       others += widths[i] + 1;
     }
   widths[0] = width > others + FIRST_WIDTH_LEAST ? width - others : FIRST_WIDTH_LEAST;
@@ -630,7 +603,7 @@ share_lines (guint n_lines, const guint *wanted, guint *given)
 void
 hw_cli_top_view_add_note (GPtrArray *lines, const char *note, guint width)
 {
-  g_autofree char *harmless = hw_cli_neutralise (note, -1);
+  g_autofree char *harmless = hw_text_escape (note, -1);
   GString *line = g_string_new (NULL);
 
   hw_cli_top_view_append_fitted (line, harmless, width, FALSE);

@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "base/names.h"
+#include "base/text.h"
 #include "dbus/dropped.h"
 #include "dbus/promise.h"
 #include "engine/culprits.h"
@@ -643,9 +644,7 @@ hw_dbus_call_return_fd (HwDBusCall *self, int fd)
 static char *
 shorten (const char *text)
 {
-  g_autofree char *cut = g_strndup (text, MIN (strlen (text), TEXT_MAX));
-
-  return g_utf8_make_valid (cut, -1);
+  return g_utf8_make_valid (text, (gssize) hw_text_cut (text, strlen (text), TEXT_MAX));
 }
 
 char *

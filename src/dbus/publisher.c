@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "base/digits.h"
+#include "base/text.h"
 #include "engine/culprits.h"
 #include "wire/line-publisher.h"
 
@@ -416,9 +417,9 @@ check_format (const char *format, GError **error)
 
   if (strcmp (format, FORMAT) == 0)
     return TRUE;
-  shown = g_strescape (format, NULL);
-  g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-               "unknown format \"%.64s\"; expected " FORMAT, shown);
+  shown = hw_text_quote (format, -1);
+  g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION, "unknown format %s; expected " FORMAT,
+               shown);
   return FALSE;
 }
 

@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "base/names.h"
+#include "base/text.h"
 #include "dbus/info.h"
 #include "dbus/reader.h"
 #include "dbus/signals.h"
@@ -382,9 +383,9 @@ read_stream_arguments (HwDBusCall *call, HwStreamFormat *format, GError **error)
   g_variant_get (call->arguments, "(&s@a{sv})", &word, &options);
   if (!g_str_equal (word, "sse") && !g_str_equal (word, "ndjson"))
     {
-      shown = g_strescape (word, NULL);
+      shown = hw_text_quote (word, -1);
       g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                   "unknown format \"%.64s\"; expected sse or ndjson", shown);
+                   "unknown format %s; expected sse or ndjson", shown);
       return FALSE;
     }
   *format = *word == 's' ? HW_STREAM_FORMAT_SSE : HW_STREAM_FORMAT_NDJSON;

@@ -14,12 +14,8 @@ void hw_http_publish_handle (HwHttpRequest *request);
 /* Checks the headers, and the bus if the path names one. Returns: FALSE if the request has been
  * answered. */
 gboolean hw_http_publish_check (HwHttpRequest *request);
-/* Likewise for a body that has to be UTF-8. */
-gboolean hw_http_publish_check_charset (HwHttpRequest *request);
 gboolean hw_http_publish_is_ndjson (HwHttpRequest *request);
 gboolean hw_http_publish_prefers_chains (HwHttpRequest *request);
-/* The charset of Content-Type in upper case, unless it is UTF-8. (transfer full) (nullable) */
-char *hw_http_publish_dup_foreign_charset (HwHttpRequest *request);
 /* Publishes one event of at most @cost_max bytes as the caller, and responds. Replaces the route's
  * `data` of @request. */
 void hw_http_publish_one (HwHttpRequest *request,

@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/line-buffer.h"
+#include "base/text.h"
 #include "engine/event/topic.h"
 #include "http/publish.h"
 #include "wire/publish-options.h"
@@ -15,6 +16,8 @@
 
 /* The characters of a header name, from RFC 9110, section 5.6.2. */
 #define HEADER_NAME_CHARACTERS G_CSET_A_2_Z G_CSET_a_2_z G_CSET_DIGITS "!#$%&'*+-.^_`|~"
+
+#define RAW_HINT "use raw=1 to keep any bytes, as base64 if necessary"
 
 /* The query parameters that this route accepts besides those of hw_publish_topic_fields. */
 static const char *const parameters[] = { "header", "presence", NULL };
@@ -92,7 +95,7 @@ append_as_string (HwHttpRequest *request, GString *data, gsize start, GError **e
     return append_text (request, data, body->len > 0 ? text + start : "", body->len - start, error);
   g_set_error (error, HW_ERROR, HW_ERROR_INVALID_DATA,
                "the body is not valid UTF-8: byte 0x%02x at offset %" G_GSIZE_FORMAT
-               "; convert text to UTF-8, or use raw=1 to store the body as base64",
+                 HW_HTTP_CHARSET_HINT "; " RAW_HINT,
                body->data[valid], valid);
   hw_error_get_details (*error)->position = (gint64) valid;
   return FALSE;
@@ -112,29 +115,17 @@ append_raw (HwHttpRequest *request, GString *data, GError **error)
   return append_text (request, data, encoded, strlen (encoded), error);
 }
 
-/* Refuses a body that declares another charset than UTF-8, or contains a NUL byte. Validation alone
- * would not do, because UTF-16 can be valid UTF-8 by accident. A body of pure ASCII may declare a
- * charset such as Latin-1, because some libraries label all text that way. */
+/* Refuses a NUL anywhere, because UTF-16 and binary data can be valid UTF-8 by accident. */
 static gboolean
-check_encoding (HwHttpRequest *request, const char *text, gsize length, GError **error)
+get_text (HwHttpRequest *request, const char **text, gsize *length, GError **error)
 {
-  g_autofree char *charset = hw_http_publish_dup_foreign_charset (request);
-  gboolean is_ascii =
-    charset != NULL && !g_str_has_prefix (charset, "UTF-") && !g_str_has_prefix (charset, "UCS-");
+  g_autofree char *cause = NULL;
 
-  for (gsize i = 0; is_ascii && i < length; i++)
-    is_ascii = (guchar) text[i] < 0x80;
-  if (charset != NULL && !is_ascii)
-    g_set_error (error, HW_ERROR, HW_ERROR_INVALID_DATA,
-                 "the body is declared as %.32s; convert it to UTF-8, or encode it as base64",
-                 charset);
-  else if (memchr (text, '\0', length) != NULL)
-    g_set_error_literal (
-      error, HW_ERROR, HW_ERROR_INVALID_DATA,
-      "the body contains a NUL byte, as UTF-16 and binary data do; convert it to "
-      "UTF-8, encode it as base64, or use raw=1 to keep the byte");
-  else
+  if (hw_http_request_get_text (request, text, length, error) &&
+      hw_text_check (*text, *length, error))
     return TRUE;
+  cause = (*error)->message;
+  (*error)->message = g_strconcat (cause, "; " RAW_HINT, NULL);
   return FALSE;
 }
 
@@ -153,8 +144,7 @@ append_data (HwHttpRequest *request, GString *data, GError **error)
 
   if (draft->options.is_raw)
     return append_raw (request, data, error);
-  if (!hw_http_request_get_text (request, &text, &length, error) ||
-      !check_encoding (request, text, length, error))
+  if (!get_text (request, &text, &length, error))
     return FALSE;
   if (hw_text_body_append_json (data, text, length, is_declared, &not_json))
     return TRUE;
@@ -387,5 +377,6 @@ hw_http_topics_handle (HwHttpRequest *request)
       return;
     }
   request->is_event_body = TRUE;
+  request->is_raw = is_raw;
   hw_http_request_collect (request, (gsize) max + (is_raw ? 0 : HW_LINE_SLACK), &klass);
 }

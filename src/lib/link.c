@@ -16,8 +16,6 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define BOM "\xef\xbb\xbf"
-
 void
 hw_link_init (HwLink *self)
 {
@@ -247,20 +245,12 @@ static char *
 read_token_file (const char *path, GError **error)
 {
   g_autoptr (GError) failure = NULL;
-  g_autofree char *contents = NULL;
-  const char *text;
-  gsize length;
+  char *token = hw_file_read_text (path, &failure);
 
-  if (hw_file_read (path, HW_SECRET_FILE_MIB, &contents, &length, &failure))
-    {
-      text = contents;
-      if (hw_text_skip_bom (&text, &length, &failure))
-        return g_strndup (text, length);
-      g_prefix_error (&failure, "%s: ", path);
-    }
-  g_set_error (error, HEADWAY_ERROR, HEADWAY_ERROR_FAILED, _ ("cannot read the token: %s"),
-               failure->message);
-  return NULL;
+  if (token == NULL)
+    g_set_error (error, HEADWAY_ERROR, HEADWAY_ERROR_FAILED, _ ("cannot read the token: %s"),
+                 failure->message);
+  return token;
 }
 
 char *
@@ -272,7 +262,7 @@ hw_link_dup_token (HwLink *self, GError **error)
   g_autofree char *token =
     self->token_file != NULL
       ? read_token_file (self->token_file, error)
-      : g_strdup (g_str_has_prefix (given, BOM) ? given + strlen (BOM) : given);
+      : g_strdup (g_str_has_prefix (given, HW_TEXT_BOM) ? given + strlen (HW_TEXT_BOM) : given);
 
   if (token == NULL || strpbrk (g_strstrip (token), "\r\n") == NULL)
     return g_steal_pointer (&token);

@@ -138,7 +138,7 @@ class Arguments(unittest.TestCase):
 
     def test_options_of_one_kind_of_input(self):
         self.check(2, "pub", "b", "t", "--split-cr", "--null", says="requires --lines")
-        self.check(2, "pub", "b", "t", "--skip-invalid", "--lines", says="requires --json-lines")
+        self.check(2, "pub", "b", "t", "--skip-invalid", "--string", says="requires --lines")
 
     def test_no_message_bus(self):
         for arguments in (["buses"], ["info", "b"], ["sub", "b"], ["pub", "b", "t", "1"], ["metrics"], ["top"], ["top", "--once"], ["token"]):

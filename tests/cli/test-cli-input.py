@@ -40,6 +40,13 @@ class Input(Case):
                     self.assertIn("iconv -f UTF-16", err)
         self.assertEqual(self.data(), [])
 
+    def test_permissions_cannot_control_the_terminal(self) -> None:
+        self.run_headway("token", "create", "shop", "publish", "orders", "a\u202eb")
+        self.assertIn("orders a\\u202eb\n", self.run_headway("token", "list")[0])
+        out = self.run_headway("access", "user:\x1b]0;x\a", "publish", "orders", status=1)[0]
+        self.assertIn("user:\\u001b]0;x\\u0007", out)
+        self.assertNotIn("\x1b", out)
+
     @needs("jq")
     def test_output_of_jq(self):
         values = [

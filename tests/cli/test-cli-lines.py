@@ -13,6 +13,11 @@ import time
 sys.dont_write_bytecode = True
 from cli_case import PATIENCE, Case, main, numbers  # noqa: E402
 
+ADVICE = (
+    "headway: use --skip-invalid to skip lines that are too large; "
+    "the setting event-max-bytes of headwayd limits the size of an event\n"
+)
+
 
 class Lines:
     """What holds over D-Bus and over HTTP."""
@@ -61,6 +66,23 @@ class Lines:
         self.assertEqual((out, skipped, err.count("\n")), ("1-6 6\n", [1, 3, 5, 7, 9, 11, 14], 7), err)
         self.assertEqual(self.data("demo", 6), list(range(6)))
         self.assertEqual(self.run_headway(*command, stdin="1\n"), ("7-7 1\n", ""))
+
+    def test_skip_invalid_with_text(self) -> None:
+        text = b"a\nb\0c\n%s\nd\ne\0\nf\n" % (b"x" * (2 << 20))
+        out, err = self.run_headway("pub", "demo", "t", "--lines", "--skip-invalid", stdin=text, status=1)
+        skipped = sorted(map(int, re.findall(r"line (\d+) was skipped", err)))
+        self.assertEqual((out, skipped, err.count("\n")), ("1-3 3\n", [2, 3, 5], 3), err)
+        self.assertEqual(self.data("demo", 3), ["a", "d", "f"])
+
+    def test_a_list_with_nul_bytes_is_refused_before_its_end(self) -> None:
+        program = self.start("pub", "demo", "t", "--lines")
+        self.feed(program, b"first.txt\0second.txt\0")
+        self.assertEqual((program.wait_exit(), program.out), (2, ["0-0 0"]))
+        self.assertIn("--null", program.err[0])
+
+    def test_a_nul_after_the_first_kib_stays_in_its_line(self) -> None:
+        self.run_headway("pub", "demo", "t", "--lines", stdin="x" * 1023 + "\n\0a\n")
+        self.assertEqual(self.data("demo", 2)[1], "\0a")
 
     def test_skip_invalid_stops_at_other_errors(self):
         program = self.start("pub", "demo", "a..b", "--json-lines", "--skip-invalid")
@@ -153,7 +175,7 @@ class Lines:
         lines = b"a\n" + b"q" * (16 * 1024 * 1024 + 1) + b"\nb\n"
         out, err = self.run_headway("pub", "demo", "t", "--lines", stdin=lines, status=1)
         self.assertEqual(out, "1-1 1\n")
-        self.assertEqual(err, "headway: line 2: TooLarge: the line is longer than 16777216 bytes\n")
+        self.assertEqual(err, "headway: line 2: TooLarge: the line is longer than 16777216 bytes\n" + ADVICE)
 
     def test_many_lines_in_order(self):
         lines = "".join(f"{number}\n" for number in range(7000))
@@ -201,7 +223,8 @@ class DbusLines(Lines, Case):
         short, end = ('{"topic":"t","data":"', '"}\n') if "--ndjson" in options else (around, f"{around}\n")
         lines = f"{short}a{end}{short}{'q' * size}{end}{short}b{end}"
         out, err = self.run_headway("pub", "demo", *topic, *options, stdin=lines, status=1)
-        self.assertEqual(err, "headway: line 2: TooLarge: the line is longer than 1114112 bytes\n")
+        cause = "the line is longer than 1114112 bytes; see the setting event-max-bytes"
+        self.assertEqual(err, f"headway: line 2: TooLarge: {cause}\n{ADVICE}")
         self.assertRegex(out, r"\A(\d+)-\1 1\n\Z")
 
     def test_line_is_refused_before_its_end(self):

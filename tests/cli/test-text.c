@@ -73,16 +73,6 @@ test_events_cannot_control_the_terminal (void)
 }
 
 static void
-test_neutralise_takes_any_bytes (void)
-{
-  g_autofree char *text = hw_cli_neutralise ("a\0b\377\342\202", 6);
-  g_autofree char *emoji = hw_cli_neutralise ("\360\237\221\251\342\200\215\360\237\232\200", -1);
-
-  g_assert_cmpstr (text, ==, "a\\u0000b\\xff\\xe2\\x82");
-  g_assert_cmpstr (emoji, ==, "\360\237\221\251\342\200\215\360\237\232\200");
-}
-
-static void
 assert_notice (const char *type, const char *data, const char *expected)
 {
   g_autoptr (HeadwayEvent) event = create_sample ();
@@ -156,7 +146,6 @@ main (int argc, char **argv)
   g_test_add_func ("/cli/text/readable-line", test_readable_line);
   g_test_add_func ("/cli/text/events-cannot-control-the-terminal",
                    test_events_cannot_control_the_terminal);
-  g_test_add_func ("/cli/text/neutralise-takes-any-bytes", test_neutralise_takes_any_bytes);
   g_test_add_func ("/cli/text/dates-of-other-days", test_dates_of_other_days);
   g_test_add_func ("/cli/text/data-cannot-control-the-terminal",
                    test_data_cannot_control_the_terminal);

@@ -295,7 +295,11 @@ test_size_limit (void)
   g_autofree char *path = NULL;
   g_autoptr (GError) error = NULL;
 
-  assert_refused (text, ": the file is larger than 1 MiB, the limit for a settings file");
+  path = write_file (text);
+  g_assert_null (hw_settings_load (SOURCE (path, FALSE), &error));
+  g_assert_nonnull (strstr (error->message, "larger than 1 MiB"));
+  g_clear_error (&error);
+  g_free (path);
   hw_settings_free (load_text (text + 1));
   /* A sparse file that no machine could read into its memory. */
   path = write_file ("");

@@ -436,7 +436,7 @@ test_message_escapes_what_is_no_text (void)
 
   g_assert_false (hw_topic_check ("\"\\ä\n\xff\0\xc2\x85", 9, &error));
   g_assert_cmpstr (error->message, ==,
-                   "topic \"\\\"\\\\ä\\x0a\\xff\\x00\\xc2\\x85\" has a control character");
+                   "topic \"\\\"\\\\ä\\u000a\\xff\\u0000\\u0085\" has a control character");
 }
 
 static void

@@ -195,7 +195,7 @@ class RequestTest(Case):
             (413, gzip.compress(body + b" " * (512 << 10)), {"Content_Encoding": "gzip"}),
             (400, body, {"Content_Encoding": "gzip"}),
             (415, body, {"Content_Type": "application/json"}),
-            (415, body, {"Content_Type": f"{NDJSON}; charset=latin1"}),
+            (415, body + b"\xe9", {"Content_Type": f"{NDJSON}; charset=nonesuch"}),
             (400, body, {"Idempotency_Key": "k"}),
             (400, body, {"path": "/batches?seed=1"}),
             (404, body, {"path": "/batches/a"}),

@@ -56,6 +56,12 @@ def any_body_becomes_the_data():
             (b'a\1b "\\', FORM, 'a\1b "\\'),
             ("grüß 🙂".encode(), "text/plain; charset=UTF-8", "grüß 🙂"),
             (b"ascii", "text/plain; charset=ISO-8859-1", "ascii"),
+            (b"ascii", "text/plain; charset=binary", "ascii"),
+            (b"J\xf6rg", "text/plain; charset=iso-8859-1", "Jörg"),
+            (b'{"a":"\x80"}', JSON + "; charset=windows-1252", {"a": "€"}),
+            ("Привет".encode("utf-16-le"), "text/plain; charset=utf-16le", "Привет"),
+            ("text".encode("utf-16"), "text/plain; charset=utf-16", "text"),
+            (BOM + "ö".encode(), "text/plain; charset=latin1", "ö"),
         ):
             event = envelope(server, server.request("POST", "/bus/b/topics/a.b", body, kind))
             assert (event["data"], event["topic"], event["type"]) == (data, "a.b", "message"), (
@@ -74,6 +80,46 @@ def raw_keeps_every_byte():
                 ].encode()
                 == body
             )
+
+
+@test
+def raw_ignores_the_charset() -> None:
+    with Server() as server:
+        kind = "text/plain; charset=latin1"
+        event = envelope(server, server.request("PUT", "/bus/b/topics/t?raw=1", b"\xf6", kind))
+        assert base64.b64decode(event["data"]) == b"\xf6", event
+
+
+@test
+def limits_count_the_converted_text() -> None:
+    with Server("--event-max-bytes", "100000") as server:
+        assert server.request("PUT", "/bus/b", b"{}", JSON).status < 300
+        for path in "/bus/b/topics/t", "/bus/b/snapshot":
+            for letters, charset, fits in ("x" * 99000, "utf-32", True), (
+                "é" * 99000,
+                "latin1",
+                False,
+            ):
+                body = f'{{"a":"{letters}"}}'.encode(charset)
+                answer = server.request("PUT", path, body, f"{JSON}; charset={charset}")
+                assert answer.status < 300 if fits else answer.status == 413, (path, answer)
+
+
+@test
+def json_in_another_charset_is_converted_or_told_the_cure() -> None:
+    event = '{"topic":"t","data":"Jörg"}'
+    with Server() as server:
+        for path, kind, text, is_stream in (
+            ("/bus/b/events", JSON, event, False),
+            ("/bus/b/events", NDJSON, event, True),
+            ("/batches", NDJSON, f'{{"bus":"b","events":[{event}]}}', False),
+        ):
+            answer = server.request("POST", path, text.encode("latin1"), kind)
+            assert b"charset=utf-8" in answer.body, (path, kind, answer)
+            answer = server.request("POST", path, text.encode("latin1"), kind + "; charset=latin1")
+            assert answer.status == (415 if is_stream else 200), (path, kind, answer)
+        values = server.request("GET", "/bus/b/log").body
+        assert values.count("Jörg".encode()) == 2, values
 
 
 @test
@@ -102,8 +148,14 @@ def bad_requests_name_the_cause_and_publish_nothing():
             ("t", b"[" * 200 + b"]" * 200, FORM, 400, "128"),
             ("t", b"x" * 1001, FORM, 413, "1000"),
             ("t", "Привет\n".encode("utf-16-le"), FORM, 400, "UTF-16"),
-            ("t", "Привет".encode("utf-16-le"), "text/plain; charset=utf-16le", 400, "UTF-16LE"),
-            ("t", b"\xc3\xa9", "text/plain; charset=iso-8859-1", 400, "ISO-8859-1"),
+            ("t", b"x" * 1024 + b"\0", FORM, 400, "raw=1"),
+            ("t", b"a\0b", "text/plain; charset=latin1", 400, "NUL"),
+            ("t", b"caf\xe9", FORM, 400, "charset=utf-8"),
+            ("t", b"caf\xe9", "text/plain; charset=us-ascii", 400, "US-ASCII at offset 3"),
+            ("t", b"a\0b", "text/plain; charset=utf-16le", 400, "UTF-16LE at offset 2"),
+            ("t", b"caf\xe9", "text/plain; charset=nonesuch", 415, "charset=utf-8"),
+            ("t", b"caf\xe9", 'text/plain; charset="ascii//IGNORE"', 415, "charset=utf-8"),
+            ("t", b"\xe9" * 501, "text/plain; charset=latin1", 413, "1000"),
             ("", b"x", FORM, 400, "topic"),
             ("a..b", b"x", FORM, 400, "a..b"),
             ("a%00b", b"x", FORM, 400, "topic"),

@@ -28,9 +28,8 @@ hw_cli_measure (const char *text)
   return width;
 }
 
-/* Returns: the end of the longest prefix of @text that is at most @width wide. */
-static const char *
-skip (const char *text, guint width)
+const char *
+hw_cli_skip_cells (const char *text, guint width)
 {
   for (; *text != '\0' && measure_character (text) <= width; text = g_utf8_next_char (text))
     width -= measure_character (text);
@@ -47,7 +46,7 @@ hw_cli_append_cell (GString *line, const char *text, guint width, guint limit)
     g_string_append (line, text);
   else
     {
-      g_string_append_len (line, text, skip (text, MAX (limit, 1) - 1) - text);
+      g_string_append_len (line, text, hw_cli_skip_cells (text, MAX (limit, 1) - 1) - text);
       used = hw_cli_measure (g_string_append (line, "…")->str + start);
     }
   for (; used < width; used++)
@@ -97,7 +96,7 @@ hw_cli_find_common_start (GPtrArray *texts)
 char *
 hw_cli_elide (const char *text, guint n_kept, guint n_cells)
 {
-  const char *gap = skip (text, n_kept);
+  const char *gap = hw_cli_skip_cells (text, n_kept);
 
-  return g_strdup_printf ("%.*s…%s", (int) (gap - text), text, skip (gap, n_cells));
+  return g_strdup_printf ("%.*s…%s", (int) (gap - text), text, hw_cli_skip_cells (gap, n_cells));
 }

@@ -8,6 +8,8 @@
 G_BEGIN_DECLS
 
 guint hw_cli_measure (const char *text);
+/* Returns: the end of the longest prefix of @text that is at most @width wide. */
+const char *hw_cli_skip_cells (const char *text, guint width);
 /* Appends @text, cut to @limit and padded to @width. */
 void hw_cli_append_cell (GString *line, const char *text, guint width, guint limit);
 

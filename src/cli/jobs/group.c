@@ -8,6 +8,7 @@
 #include "base/fields-json.h"
 #include "base/json.h"
 #include "base/operations.h"
+#include "base/text.h"
 #include "base/zone.h"
 #include "cli/dbus.h"
 #include "cli/jobs/confirm.h"
@@ -47,7 +48,7 @@ dup_name (GVariant *group)
 {
   g_autofree char *name = hw_cli_dbus_dup_text (group, "name");
 
-  return hw_cli_neutralise (name, -1);
+  return hw_text_escape (name, -1);
 }
 
 static char *
@@ -225,7 +226,7 @@ describe_limits (GVariant *group)
     g_string_append (text, ", --newest-only");
   if (*report_to != '\0')
     g_string_append_printf (text, ", --report-to=%s", report_to);
-  return hw_cli_neutralise (text->str + (text->len > 0 ? strlen (", ") : 0), -1);
+  return hw_text_escape (text->str + (text->len > 0 ? strlen (", ") : 0), -1);
 }
 
 static void
@@ -550,7 +551,7 @@ append_dead_letter (GString *out, HeadwayJob *job, gboolean json)
     }
   hw_cli_printer_append (out, headway_job_get_event (job), &(HwCliFormat){ .dates = TRUE });
   for (char **line = lines; *line != NULL; line++)
-    hw_cli_append_neutralised (g_string_append (text, line > lines ? "\n      " : ""), *line, -1);
+    hw_text_append_escaped (g_string_append (text, line > lines ? "\n      " : ""), *line, -1);
   g_string_append_printf (out, _ ("    failed at %s in attempt %u: %s\n"), when,
                           headway_job_get_attempt (job), text->str);
 }

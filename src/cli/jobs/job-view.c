@@ -4,6 +4,7 @@
 #include "cli/jobs/job-view.h"
 
 #include "base/fields-json.h"
+#include "base/text.h"
 #include "cli/jobs/group.h"
 
 #include <glib/gi18n.h>
@@ -142,7 +143,7 @@ hw_cli_job_append_details (GString *out, const HwCliJob *job)
         continue;
       g_string_append_printf (out, "%s%*s ", facts[i].label, MAX (padding, 0), "");
       for (char **line = lines; *line != NULL; line++)
-        hw_cli_append_neutralised (g_string_append (out, line > lines ? INDENT : ""), *line, -1);
+        hw_text_append_escaped (g_string_append (out, line > lines ? INDENT : ""), *line, -1);
       g_string_append_c (out, '\n');
     }
 }
@@ -312,5 +313,5 @@ hw_cli_job_dup_fact (const HwCliJob *job, HwCliJobFact fact)
 
   for (char *at = text; (at = strpbrk (at, "\n\t")) != NULL;)
     *at = ' ';
-  return hw_cli_neutralise (text, -1);
+  return hw_text_escape (text, -1);
 }

@@ -4,6 +4,7 @@
 #include "config.h"
 
 #include "base/json.h"
+#include "base/text.h"
 #include "cli/dbus.h"
 
 #include <glib/gi18n.h>
@@ -60,7 +61,7 @@ static void
 append_refusal (GString *out, HeadwayEvent *event)
 {
   g_autofree char *time = hw_cli_format_time (headway_event_get_refused_at (event));
-  g_autofree char *reason = hw_cli_neutralise (headway_event_get_reason (event), -1);
+  g_autofree char *reason = hw_text_escape (headway_event_get_reason (event), -1);
 
   g_string_append_printf (out, _ ("    refused at %s: %s\n"), time, reason);
 }
@@ -77,10 +78,10 @@ append_period (GString *out, HeadwayEvent *event)
 static void
 append_calendar (GString *out, HeadwayEvent *event)
 {
-  g_autofree char *cron = hw_cli_neutralise (headway_event_get_cron (event), -1);
-  g_autofree char *zone = hw_cli_neutralise (headway_event_get_time_zone (event), -1);
+  g_autofree char *cron = hw_text_escape (headway_event_get_cron (event), -1);
+  g_autofree char *zone = hw_text_escape (headway_event_get_time_zone (event), -1);
   const char *reason = headway_event_get_reason (event);
-  g_autofree char *obstacle = reason != NULL ? hw_cli_neutralise (reason, -1) : NULL;
+  g_autofree char *obstacle = reason != NULL ? hw_text_escape (reason, -1) : NULL;
 
   g_string_append_printf (out, _ ("    repeats at \"%s\" in %s\n"), cron, zone);
   if (obstacle != NULL)
@@ -99,7 +100,7 @@ append_line (GString *out, HeadwayEvent *event, const char *bus)
 
   if (bus != NULL)
     g_string_append_printf (out, "%s  ", bus);
-  hw_cli_append_neutralised (out, line, -1);
+  hw_text_append_escaped (out, line, -1);
   g_string_append_c (out, '\n');
   if (headway_event_get_refused_at (event) != 0)
     append_refusal (out, event);

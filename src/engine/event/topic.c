@@ -7,13 +7,11 @@
 #include "base/json.h"
 #include "base/limits.h"
 #include "base/names.h"
+#include "base/text.h"
 
 #include <string.h>
 
 #define RESERVED_PREFIX "headway."
-
-/* Bytes of a refused value that its error message shows. */
-#define SHOWN_MAX 64
 
 /* A word consists of ASCII letters, digits and a few marks. */
 typedef struct
@@ -58,34 +56,6 @@ is_control (gunichar character)
   return character < 0x20 || (character >= 0x7f && character <= 0x9f);
 }
 
-/* Makes any bytes short, printable and valid UTF-8, for an error message. */
-static char *
-quote (const char *text, gsize length)
-{
-  g_autoptr (GString) quoted = g_string_new ("\"");
-  gsize i = 0;
-
-  while (i < length && i < SHOWN_MAX)
-    {
-      gunichar character = g_utf8_get_char_validated (text + i, (gssize) (length - i));
-      gsize size = character < 0x110000 ? (gsize) g_unichar_to_utf8 (character, NULL) : 1;
-
-      if (character == '"' || character == '\\')
-        g_string_append_printf (quoted, "\\%c", (char) character);
-      else if (character < 0x110000 && character != 0 && !is_control (character))
-        g_string_append_len (quoted, text + i, (gssize) size);
-      else
-        for (gsize j = 0; j < size; j++)
-          g_string_append_printf (quoted, "\\x%02x", (guchar) text[i + j]);
-
-      i += size;
-    }
-
-  g_string_append (quoted, i < length ? "…\"" : "\"");
-
-  return g_string_free (g_steal_pointer (&quoted), FALSE);
-}
-
 static gboolean
 refuse (GError **error,
         HwError code,
@@ -94,7 +64,7 @@ refuse (GError **error,
         gsize length,
         const char *reason)
 {
-  g_autofree char *value = quote (text, length);
+  g_autofree char *value = hw_text_quote (text, (gssize) length);
 
   g_set_error (error, HW_ERROR, (int) code, "%s %s %s", what, value, reason);
 
@@ -334,7 +304,7 @@ wildcard_check (const char *text, gsize length, GError **error)
                    "publish to a topic such as a.b, and match it with a.*");
 
   meant = g_strdup_printf ("%.*s.*", (int) (text[good - 1] == '.' ? good - 1 : good), text);
-  shown = quote (meant, strlen (meant));
+  shown = hw_text_quote (meant, -1);
   reason = g_strdup_printf ("matches nothing; use %s to match all subtopics", shown);
   return refuse (error, HW_ERROR_INVALID_PATTERN, "pattern", text, length, reason);
 }

@@ -3,6 +3,8 @@
 
 #include "engine/timed/replacements.h"
 
+#include "base/text.h"
+
 #define INTERVAL_US G_TIME_SPAN_MINUTE
 #define LINES_MAX   10
 
@@ -41,7 +43,7 @@ hw_replacements_note (HwReplacements *self,
     self->end_us = now_us + INTERVAL_US;
   if (self->count > LINES_MAX)
     return;
-  key = g_strescape (entry->key, NULL);
+  key = hw_text_escape (entry->key, -1);
   g_message ("on bus \"%s\", the scheduled event \"%s\" of principal \"%s\" has replaced \"%s\" of "
              "principal \"%s\", because both have the key \"%s\"; use different keys to keep both",
              bus, hw_event_get_topic (event), event->principal->name, hw_event_get_topic (old),

@@ -3,6 +3,8 @@
 
 #include "engine/watch/name-clashes.h"
 
+#include "base/text.h"
+
 /* Bounds the memory. A clash is missed if its name has been forgotten to make room, and all further
  * clashes are missed once this many names have been reported. */
 #define NAMES_MAX 256
@@ -23,24 +25,11 @@ entry_free (gpointer data)
   g_free (self);
 }
 
-/* Returns: (transfer full): @path as UTF-8 without ASCII control characters. A file name may
- * contain a newline, which would otherwise start a false line in the journal. */
-static char *
-dup_printable (const char *path)
-{
-  char *text = g_utf8_make_valid (path, -1);
-
-  for (char *at = text; *at != '\0'; at++)
-    if (g_ascii_iscntrl (*at))
-      *at = '?';
-  return text;
-}
-
 static void
 report (Entry *entry, const char *file)
 {
-  g_autofree char *first = dup_printable (entry->file);
-  g_autofree char *second = dup_printable (file);
+  g_autofree char *first = hw_text_escape (entry->file, -1);
+  g_autofree char *second = hw_text_escape (file, -1);
 
   g_message ("\"%s\" and \"%s\" both publish as %s, so they share their turns, rate limits and "
              "idempotency keys; to tell them apart, start each with its own HEADWAY_PROGRAM=NAME",

@@ -13,8 +13,7 @@
 #include <glib/gi18n.h>
 #include <unistd.h>
 
-#define READ_BYTES      ((gsize) 64 * 1024)
-#define BYTE_ORDER_MARK "\xef\xbb\xbf"
+#define READ_BYTES ((gsize) 64 * 1024)
 
 void
 hw_run_items_clear (HwRunItems *self)
@@ -23,15 +22,13 @@ hw_run_items_clear (HwRunItems *self)
   g_clear_pointer (&self->pending, g_ptr_array_unref);
 }
 
-/* Refuses input in an encoding such as UTF-16. Only input with a NUL is examined, because a file
- * name need not be valid text. */
+/* @text, @length: (inout): the first line. */
 static gboolean
-check_encoding (HwRunItems *self, const char *text, GError **error)
+skip_bom (const char **text, gsize *length, GError **error)
 {
-  gsize length = (gsize) (self->input.bytes + self->input.end - text);
   g_autoptr (GError) cause = NULL;
 
-  if (memchr (text, '\0', length) == NULL || hw_text_skip_bom (&text, &length, &cause))
+  if (hw_text_skip_bom (text, length, &cause))
     return TRUE;
   g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_FAILED, _ ("standard input: %s"), cause->message);
   return FALSE;
@@ -62,7 +59,7 @@ add (HwRunItems *self, HwLineKind kind, const char *text, gsize length, GError *
 {
   gboolean is_line = !self->input.uses_nul && kind != HW_LINE_TOO_LONG;
 
-  if (is_line && self->input.line == 1 && !check_encoding (self, text, error))
+  if (is_line && self->input.line == 1 && !skip_bom (&text, &length, error))
     return FALSE;
   if (kind == HW_LINE_TOO_LONG || memchr (text, '\0', length) != NULL)
     {
@@ -71,11 +68,6 @@ add (HwRunItems *self, HwLineKind kind, const char *text, gsize length, GError *
                       "bytes, and no NUL; for the output of \"find -print0\", use --null"),
                    HW_CLI_NUMBER (self->input.line), HW_CLI_ARGUMENT_BYTES_MAX);
       return FALSE;
-    }
-  if (is_line && self->input.line == 1 && length >= 3 && memcmp (text, BYTE_ORDER_MARK, 3) == 0)
-    {
-      text += 3;
-      length -= 3;
     }
   length -= is_line && length > 0 && text[length - 1] == '\r' ? 1 : 0;
   if (is_line)

@@ -3,6 +3,7 @@
 
 #include "cli/jobs/run/lookup.h"
 
+#include "base/text.h"
 #include "cli/dbus.h"
 #include "cli/jobs/run/times.h"
 
@@ -76,7 +77,7 @@ hw_run_append_details (HwRunQueue *queue, GVariant *listed, GString *text)
 
   if (job == NULL || !hw_run_record_read_command (job->record, &command, NULL))
     return;
-  folder = hw_cli_neutralise (command.folder, -1);
+  folder = hw_text_escape (command.folder, -1);
   g_string_append_printf (text, _ ("folder     %s\noutput     headway output %s %s\n"), folder,
                           queue->name, HW_CLI_NUMBER (job->row.id));
 }

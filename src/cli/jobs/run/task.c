@@ -3,6 +3,7 @@
 
 #include "cli/jobs/run/task.h"
 
+#include "base/text.h"
 #include "cli/child.h"
 #include "cli/cli.h"
 #include "cli/jobs/run/attempt.h"
@@ -298,7 +299,7 @@ hw_run_task_start (HwRunRoster *roster,
   /* Write the full error to the job's output. The output is private, unlike the reason that goes to
    * headwayd, so it may contain paths. */
   message = g_string_new ("headway: ");
-  hw_cli_append_neutralised (message, error->message, -1);
+  hw_text_append_escaped (message, error->message, -1);
   g_string_append_c (message, '\n');
   on_output (STDERR_FILENO, message->str, message->len, self);
   finish (self, cause, code);
