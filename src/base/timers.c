@@ -70,8 +70,7 @@ hw_timers_unset (HwTimers *self, HwTimer *timer)
   if (place == 0)
     return;
   timer->place = 0;
-  last = at (self, self->heap->len);
-  g_ptr_array_set_size (self->heap, (gint) self->heap->len - 1);
+  last = g_ptr_array_steal_index_fast (self->heap, self->heap->len - 1);
   if (last == timer)
     return;
   if (place > 1 && at (self, place / 2)->at_us > last->at_us)

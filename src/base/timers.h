@@ -9,8 +9,8 @@ G_BEGIN_DECLS
 typedef struct
 {
   gint64 at_us;   /* monotonic */
-  guint place;    /* in the heap, from 1; 0: not set */
   gpointer owner; /* borrowed */
+  guint place;    /* in the heap, from 1; 0: not set */
   guint kind;     /* the owner's */
 } HwTimer;
 
@@ -19,6 +19,7 @@ typedef struct
  *
  * A binary heap that knows which timer is due next. Timers know their place in it, so that taking
  * one out costs no more than putting it in. All zeros is empty. Plain, embedded in its user.
+ * It also ranks other things: with a negated size in place of the time, the largest comes first.
  */
 typedef struct
 {

@@ -14,54 +14,21 @@
 void
 hw_holdings_clear (HwHoldings *self)
 {
-  g_clear_pointer (&self->heap, g_ptr_array_unref);
+  g_clear_pointer (&self->ranks.heap, g_ptr_array_unref);
   g_clear_pointer (&self->named, g_hash_table_unref);
-}
-
-/* Moves @holding from the vacant @index to where its amount belongs. */
-static void
-sift (GPtrArray *heap, HwHolding *holding, guint index)
-{
-  HwHolding **all = (HwHolding **) heap->pdata;
-
-  for (;;)
-    {
-      guint next = 2 * index + 1;
-
-      if (next + 1 < heap->len && all[next + 1]->amount > all[next]->amount)
-        next++;
-      if (index > 0 && all[(index - 1) / 2]->amount < holding->amount)
-        next = (index - 1) / 2;
-      else if (next >= heap->len || all[next]->amount <= holding->amount)
-        break;
-      all[index] = all[next];
-      all[index]->index = index;
-      index = next;
-    }
-  all[index] = holding;
-  holding->index = index;
 }
 
 void
 hw_holdings_set (HwHoldings *self, HwHolding *holding, guint64 amount)
 {
-  HwHolding *moved = holding;
-
   if (amount == holding->amount)
     return;
-  if (holding->amount == 0)
-    {
-      if (self->heap == NULL)
-        self->heap = g_ptr_array_new ();
-      holding->index = self->heap->len;
-      g_ptr_array_add (self->heap, holding);
-    }
   holding->amount = amount;
-  /* When @holding leaves the heap, the last element takes its place, unless that is @holding. */
-  if (amount == 0)
-    moved = g_ptr_array_steal_index_fast (self->heap, self->heap->len - 1);
-  if (moved->amount > 0)
-    sift (self->heap, moved, holding->index);
+  holding->rank.owner = holding;
+  if (amount > 0)
+    hw_timers_set (&self->ranks, &holding->rank, -(gint64) amount);
+  else
+    hw_timers_unset (&self->ranks, &holding->rank);
 }
 
 const char *
@@ -111,13 +78,14 @@ hw_holdings_blame (
   const HwHoldings *self, HwCulpritKind kind, const char *bus, const char *unit, GError **error)
 {
   HwErrorDetails *details = error != NULL ? hw_error_get_details (*error) : NULL;
-  guint n = self->heap != NULL ? MIN (self->heap->len, CANDIDATES) : 0;
+  const GPtrArray *heap = self->ranks.heap;
+  guint n = heap != NULL ? MIN (heap->len, CANDIDATES) : 0;
   HwHolding largest[CANDIDATES];
 
   if (details == NULL || details->culprits != NULL || n == 0)
     return FALSE;
   for (guint i = 0; i < n; i++)
-    largest[i] = *(HwHolding *) self->heap->pdata[i];
+    largest[i] = *(HwHolding *) ((HwTimer *) heap->pdata[i])->owner;
   qsort (largest, n, sizeof *largest, compare_amounts);
   details->culprits = g_array_sized_new (FALSE, FALSE, sizeof (HwCulprit), CULPRITS_MAX);
   g_array_set_clear_func (details->culprits, culprit_clear);

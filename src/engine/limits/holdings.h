@@ -4,6 +4,7 @@
 #pragma once
 
 #include "base/error.h"
+#include "base/timers.h"
 
 G_BEGIN_DECLS
 
@@ -13,14 +14,14 @@ typedef struct
 {
   const char *name; /* borrowed; "" for the system principal */
   guint64 amount;
-  guint index; /* in the heap */
+  HwTimer rank; /* its key is the negated amount */
 } HwHolding;
 
-/* The holdings of one limit as a max-heap, so that a refusal finds the largest in constant time.
+/* The holdings of one limit in a heap, so that a refusal finds the largest in constant time.
  * The object that counts the limit embeds this struct, which is empty when it is all zeros. */
 typedef struct
 {
-  GPtrArray *heap;   /* owned, nullable: HwHolding (borrowed) */
+  HwTimers ranks;    /* the `rank` of each HwHolding (borrowed) */
   GHashTable *named; /* owned, nullable: name → HwHolding (owned), of hw_holdings_add() */
 } HwHoldings;
 
