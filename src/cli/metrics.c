@@ -10,12 +10,7 @@ int
 hw_cli_metrics (HwCli *cli, char **argv)
 {
   const HwCliSyntax syntax = {
-    "metrics",
-    "",
-    _ ("Print the counters and gauges of headwayd as Prometheus text."),
-    _ ("With --http, this is the response to GET /metrics, which has longer descriptions."),
-    0,
-    0
+    "metrics", "", _ ("Print the counters and gauges of headwayd as Prometheus text."), NULL, 0, 0
   };
   g_auto (GStrv) words = NULL;
   g_autoptr (GError) error = NULL;

@@ -5,8 +5,9 @@
 
 G_BEGIN_DECLS
 
-/* The metrics of the daemon, as `GET /metrics` and as ListMetrics() show them: the same series in
- * the same order. @more: (nullable) (element-type HwMetricSample): follows those of @metrics. */
+/* The metrics of the daemon, as text for `GET /metrics` and GetMetrics(), and as a list for
+ * ListMetrics(): the same series in the same order. @more: (nullable) (element-type
+ * HwMetricSample): follows those of @metrics. */
 
 #define HW_METRICS_TEXT_TYPE "text/plain; version=0.0.4; charset=utf-8"
 

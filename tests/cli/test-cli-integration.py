@@ -159,8 +159,8 @@ class Commands(Case):
         self.assertRegex(text, r'(?m)^headway_route_drops_total\{subscriber="sse",principal_class="user",reason="budget"\} 0$')
         self.assertNotIn("hostile", text)
         other = self.run_headway("metrics", f"--http={self.unix_url}", plain=True)[0]
-        names = [[line.split(" ")[0] for line in each.splitlines() if not line.startswith("#")] for each in (text, other)]
-        self.assertEqual(*names)
+        without_values = [re.sub(r"(?m)^(\w\S*) \S+$", r"\1", each).splitlines() for each in (text, other)]
+        self.assertEqual(*without_values)
 
 
 class Screen:

@@ -72,6 +72,7 @@ CALLS: dict[str, tuple[str, Callable[[Client, str], Any]]] = {
     "Publish for another": ("", bus("Publish", "(ssa{sv})", "a", "1", {"principal": GLib.Variant("s", "me")})),
     "PublishMany seed": ("", bus("PublishMany", "(a(ssa{sv})a{sv})", [EVENT], {"seed": GLib.Variant("b", True)})),
     "ListMetrics": ("", lambda client, _: client.manager("ListMetrics")),
+    "GetMetrics": ("", lambda client, _: client.manager("GetMetrics")),
     "GET /metrics": ("", http("GET", "/metrics")),
     "GET bus": ("publish subscribe manage", http("GET", "/session/plant")),
     "POST events": ("publish", http("POST", "/session/plant/events", {"topic": "a.b", "data": 1})),

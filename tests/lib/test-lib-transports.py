@@ -875,11 +875,7 @@ def administration(run, client):
     call_manager(client)
     client.create_bus("b", options(storage=V("s", "durable")))
     client.publish("b", "a.b", "1")
-    # The wording of HELP is not compared. It is for people, and D-Bus does not carry it, so the
-    # library derives it from the name.
-    client.get_metrics(
-        read=lambda text: re.findall(r"^# (?:TYPE .*|HELP \S+(?= \S))", text, re.MULTILINE)
-    )
+    client.get_metrics(read=lambda text: re.findall(r"^# .*", text, re.MULTILINE))
 
     def count_rows(path):
         with contextlib.closing(sqlite3.connect(path)) as copy:

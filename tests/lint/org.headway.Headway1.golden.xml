@@ -27,6 +27,9 @@
     <method name="ListMetrics">
       <arg name="metrics" type="a(sa{ss}d)" direction="out"/>
     </method>
+    <method name="GetMetrics">
+      <arg name="text" type="s" direction="out"/>
+    </method>
     <method name="Explain">
       <arg name="who" type="s" direction="in"/>
       <arg name="verb" type="s" direction="in"/>
