@@ -3,6 +3,7 @@
 
 #include "cli/cursor-file.h"
 
+#include "base/limits.h"
 #include "base/position.h"
 #include "base/text.h"
 #include "cli/cli.h"
@@ -15,7 +16,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define FILE_BYTES_MAX (64L * HW_CLI_ID_RANGES_MAX)
+#define FILE_BYTES_MAX (64L * HW_CLI_CURSOR_RANGES_MAX)
 
 /* Resolves symbolic links, because renaming over a link would replace the link instead of its
  * target. */
@@ -103,8 +104,24 @@ hw_cli_cursor_lock_free (HwCliCursorLock *self)
   g_free (self);
 }
 
+/* Returns: FALSE unless @line has the form FIRST-LAST, and lies above all ranges of @ahead. */
 static gboolean
-parse (const char *text, char **position, HwCliIdRanges *ahead)
+parse_range (const char *line, HwIdSet *ahead)
+{
+  g_auto (GStrv) ends = g_strsplit (line, "-", 2);
+  HwIdRange range;
+
+  if (g_strv_length (ends) != 2 ||
+      !g_ascii_string_to_unsigned (ends[0], 10, 1, HW_ID_MAX, &range.first_id, NULL) ||
+      !g_ascii_string_to_unsigned (ends[1], 10, range.first_id, HW_ID_MAX, &range.last_id, NULL) ||
+      hw_id_set_find (ahead, range.first_id) != NULL)
+    return FALSE;
+  hw_id_set_add (ahead, range);
+  return TRUE;
+}
+
+static gboolean
+parse (const char *text, char **position, HwIdSet *ahead)
 {
   g_auto (GStrv) lines = g_strsplit (text, "\n", -1);
   const char *epoch;
@@ -113,14 +130,14 @@ parse (const char *text, char **position, HwCliIdRanges *ahead)
   if (!hw_position_parse (g_strstrip (lines[0]), &id, &epoch))
     return FALSE;
   for (char **line = lines + 1; *line != NULL; line++)
-    if (!hw_cli_id_ranges_parse_line (ahead, g_strstrip (*line)))
+    if (!parse_range (g_strstrip (*line), ahead))
       return FALSE;
   *position = g_strdup (lines[0]);
   return TRUE;
 }
 
 gboolean
-hw_cli_cursor_file_load (const char *path, char **position, HwCliIdRanges *ahead, GError **error)
+hw_cli_cursor_file_load (const char *path, char **position, HwIdSet *ahead, GError **error)
 {
   g_autoptr (GError) cause = NULL;
   g_autofree char *contents = NULL;
@@ -141,6 +158,18 @@ hw_cli_cursor_file_load (const char *path, char **position, HwCliIdRanges *ahead
   if (strlen (text) != length || !parse (stripped, position, ahead))
     return refuse (path, _ ("expected a position such as 17@1a2b3c4d"), error);
   return TRUE;
+}
+
+char *
+hw_cli_cursor_file_format (const char *position, const HwIdSet *ahead)
+{
+  GString *text = g_string_new (position);
+
+  for (const HwIdRange *range = hw_id_set_find (ahead, 0); range != NULL;
+       range = range->last_id < HW_ID_MAX ? hw_id_set_find (ahead, range->last_id + 1) : NULL)
+    g_string_append_printf (text, "\n%" G_GUINT64_FORMAT "-%" G_GUINT64_FORMAT, range->first_id,
+                            range->last_id);
+  return g_string_free (text, FALSE);
 }
 
 gboolean

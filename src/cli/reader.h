@@ -2,8 +2,8 @@
 /* The loop that reads and prints events, which `headway sub` and `headway log` share. */
 #pragma once
 
+#include "base/id-set.h"
 #include "cli/cli.h"
-#include "cli/id-ranges.h"
 #include "cli/printer.h"
 
 G_BEGIN_DECLS
@@ -27,7 +27,7 @@ typedef struct
   HwCliFormat format;
   /* Borrowed: the ids above the position that this or an earlier run has printed. NULL without
    * `cursor_file`. */
-  HwCliIdRanges *ahead;
+  HwIdSet *ahead;
   gboolean follow;
   gboolean is_fair;
   gboolean is_log; /* standard output has only events, and a gap changes the exit status */

@@ -3,7 +3,8 @@
 
 #include "lib/cursor.h"
 
-/* Eight times the events that a routed subscription holds by default. */
+/* In ranges of ids: eight times the events that a routed subscription holds by default. Beyond
+ * that, an event may be given twice after a break, but none is lost. */
 #define SEEN_MAX (8 * 65536)
 
 gboolean
@@ -12,7 +13,7 @@ hw_read_cursor_init (HwReadCursor *self, const char *position)
   const char *epoch;
   guint64 id;
 
-  *self = (HwReadCursor){ .seen = hw_seen_new (SEEN_MAX) };
+  *self = (HwReadCursor){ .seen = hw_id_set_new (SEEN_MAX) };
   if (!hw_position_parse (position, &id, &epoch))
     return position == NULL;
   hw_read_cursor_move (self, id, epoch != NULL ? epoch : "");
@@ -22,7 +23,7 @@ hw_read_cursor_init (HwReadCursor *self, const char *position)
 void
 hw_read_cursor_clear (HwReadCursor *self)
 {
-  g_clear_pointer (&self->seen, hw_seen_free);
+  g_clear_pointer (&self->seen, hw_id_set_free);
 }
 
 void
@@ -33,7 +34,7 @@ hw_read_cursor_move (HwReadCursor *self, guint64 id, const char *epoch)
   if (strcmp (self->epoch, epoch) != 0)
     g_strlcpy (self->epoch, epoch, sizeof self->epoch);
   if (!self->is_held)
-    hw_seen_forget_up_to (self->seen, id);
+    hw_id_set_remove_up_to (self->seen, id);
 }
 
 void
@@ -60,7 +61,7 @@ hw_read_cursor_rewind (HwReadCursor *self)
 gboolean
 hw_read_cursor_has_seen (HwReadCursor *self, HeadwayEvent *event)
 {
-  return hw_seen_contains (self->seen, event->id);
+  return hw_id_set_contains (self->seen, event->id);
 }
 
 /* A crash skips thousands of ids, so only `count` says something about events. */
@@ -80,7 +81,7 @@ pass_gap (HwReadCursor *self, HeadwayEvent *gap, const char *epoch)
   /* The ids that follow are of another run, and may be lower. */
   if (g_strcmp0 (reason, "unknown_position") == 0)
     {
-      hw_seen_clear (self->seen);
+      hw_id_set_remove_up_to (self->seen, G_MAXUINT64);
       self->id = 0;
     }
   hw_read_cursor_move (self, MAX (self->id, gap->resume_id), epoch);
@@ -112,7 +113,7 @@ hw_read_cursor_pass (HwReadCursor *self, HeadwayEvent *event, const char *epoch)
   if (event->id == 0 && g_str_equal (event->event_type, "state_resync_required"))
     return pass_resync (self, event, epoch);
   if (event->id > event->resume_id || (self->is_held && event->id != 0))
-    hw_seen_add (self->seen, event->id);
+    hw_id_set_add (self->seen, (HwIdRange){ event->id, event->id });
   /* A new epoch counts only behind the gap that tells of it. `closed` may come before that gap. */
   if (event->resume_id > self->id)
     hw_read_cursor_move (self, event->resume_id, epoch);

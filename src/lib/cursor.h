@@ -2,9 +2,9 @@
 #pragma once
 
 #include "base/digits.h"
+#include "base/id-set.h"
 #include "base/position.h"
 #include "lib/event.h"
-#include "lib/seen.h"
 
 G_BEGIN_DECLS
 
@@ -20,7 +20,7 @@ typedef struct
   gboolean is_set; /* FALSE: reading begins with new events */
   guint64 id;
   char epoch[HW_EPOCH_MAX + 1]; /* "": unknown */
-  HwSeen *seen;                 /* owned, nullable: ids above `id` that the application has */
+  HwIdSet *seen;                /* owned, nullable: ids above `id` that the application has */
 
   gboolean is_held; /* a reconnect starts at the members below, not at `id` */
   gboolean held_is_set;

@@ -215,6 +215,9 @@ class Log(Case):
             path.write_text("1\n3-4\n6-6\n")
             self.assertEqual(self.log(f"--cursor-file={path}", *options), [2, 5, 7])
             self.assertRegex(path.read_text(), r"\A7@\w+\n\Z")
+        path.write_text("1\n3-4\n5-5\n9-9\n10-11\n13-13\n")
+        self.assertEqual(self.log(f"--cursor-file={path}"), [2, 6, 7])
+        self.assertRegex(path.read_text(), r"\A7@\w+\n9-11\n13-13\n\Z")
         path.write_text("1@00000000\n3-4\n")
         self.assertEqual(self.log(f"--cursor-file={path}", status=3), list(range(1, 8)))
         for ranges in "3", "4-3", "3-4\n4-5", "3-x":
