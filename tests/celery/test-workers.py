@@ -147,7 +147,9 @@ class Workers(Case):
 
     def test_a_task_whose_process_dies_uses_the_attempts_of_its_group(self):
         self.configure({"worker_lost_wait": 0.1})
-        self.worker(DEADLY_UNLOCK="1")
+        # If a process dies while Celery's pool cleans up after another one, the pool can miss that
+        # the task has begun, and runs it again without asking the broker. So there is one process.
+        self.worker("-c1", DEADLY_UNLOCK="1")
         self.daemon.call("PUT", "/bus/celery/groups/celery", {**self.group(), "attempts": 2})
         task, chord = self.client(
             """
