@@ -129,7 +129,7 @@ def flaky(self):
 
 @app.task(bind=True)
 def orderly(self):
-    """Succeeds only after its RETRY is stored, which would hide the success from older readers."""
+    """Succeeds only after its RETRY is stored."""
     if self.request.retries == 0:
         raise self.retry(countdown=0.05)
     while self.backend.get_state(self.request.id) != "RETRY":

@@ -231,6 +231,18 @@ class Publishing(Case):
             ],
         )
 
+    def test_a_headwayd_before_0_10_is_refused(self):
+        proxy = self.start_proxy()
+        for version, expected in ("0.9.0", "headwayd 0.9.0 is too old.*restart"), (
+            "0.10.0",
+            "None",
+        ):
+            answer = json.dumps({"server": {"version": version}})
+            proxy.spoil("GET /capabilities", (200, {"Content-Type": "application/json"}, answer))
+            script = "show(str(refusal(lambda: note.delay(1))))"
+            self.assertRegex(self.client(script, HEADWAY_ADDRESS=proxy.address), expected)
+        self.assertEqual(self.group()["waiting"], 1)
+
     def test_a_task_is_published_once_although_its_answer_is_lost(self):
         proxy = self.start_proxy()
         for pattern in r'"args":\["now"', r'"args":\["later"':

@@ -163,9 +163,9 @@ class Upgrade010(Upgrade09):
 
 
 @long
-@needs("release:0.5.0")
+@needs("release:0.10.0")
 class Deploy(Case):
-    """Workers, publishers and headwayd of both versions."""
+    """Workers, publishers and headwayd of this release and the previous one."""
 
     WORKFLOWS = """
         results = [celery.chord([add.s(n, 0) for n in range(count)], total.s())() for count in (3, 150)]
@@ -173,9 +173,7 @@ class Deploy(Case):
                     celery.chord([add.s(1, 1), fail.s(1)], total.s())(), add.apply_async([1, 2], countdown=0.5), orderly.delay()]
         show([repr(app.AsyncResult(result.id).get(100, propagate=False))[:12] for result in results])"""
     OUTCOME = ["3", "11175", "[3, [3, 4]]", 'ChordError("', "3", "2"]
-    release, n_warnings = "0.4.0", 1
-    serializers_with_pieces = ()  # with which a reader of the release finds shared arguments
-    n_children = 0  # that it finds in a list which has grown from 300 to 322
+    release = "0.10.0"
 
     def setUp(self):
         super().setUp()
@@ -210,15 +208,12 @@ class Deploy(Case):
             script = f"""
                 result = app.AsyncResult('{name}')
                 show(result.info, len(result.args), app.AsyncResult('early-{name}').get(20))"""
-            has_arguments = name in self.serializers_with_pieces
-            self.assertEqual(self.client(script, **self.old), [2, has_arguments, 7])
-            self.assertEqual(self.client(script), [2, 1, 7])
+            self.assertEqual(self.client(script, **self.old), [2, 1, 7])
 
-    def test_an_older_reader_sees_the_first_children_of_a_growing_list(self):
+    def test_an_older_reader_sees_all_children_of_a_growing_list(self):
         self.client("mailing.apply([[300, 1, 20, 1]], task_id='a')")
         script = "result = app.AsyncResult('a'); show(result.info, len(result.children))"
-        self.assertEqual(self.client(script, **self.old), [3, self.n_children])
-        self.assertEqual(self.client(script), [3, 322])
+        self.assertEqual(self.client(script, **self.old), [3, 322])
 
     def test_an_older_headwayd(self):
         build = releases.build_release(self.release) / "build"
@@ -235,45 +230,6 @@ class Deploy(Case):
             ),
             self.OUTCOME,
         )
-        self.assertEqual(
-            [
-                self.errors.count(text)
-                for text in ("ignores the priority", "workers hold such tasks")
-            ],
-            [self.n_warnings] * 2,
-        )
-
-
-class Deploy05(Deploy):
-    release, n_warnings = "0.5.0", 0
-    serializers_with_pieces = ("json",)
-    n_children = 301
-
-
-@needs("release:0.6.0")
-class Deploy06(Deploy05):
-    release = "0.6.0"
-    serializers_with_pieces = "json", "pickle"
-
-
-@needs("release:0.7.0")
-class Deploy07(Deploy06):
-    release, n_children = "0.7.0", 322
-
-
-@needs("release:0.8.0")
-class Deploy08(Deploy07):
-    release = "0.8.0"
-
-
-@needs("release:0.9.0")
-class Deploy09(Deploy08):
-    release = "0.9.0"
-
-
-@needs("release:0.10.0")
-class Deploy010(Deploy09):
-    release = "0.10.0"
 
 
 if __name__ == "__main__":

@@ -246,8 +246,7 @@ class Delays(Case):
         self.start_chord(ELSEWHERE)
         proxy = self.start_proxy()
         for pattern, status, code in (
-            ("/advance", 404, "not_found"),  # an older headwayd
-            ("/advance", 501, "not_supported"),  # an older leader
+            ("/advance", 404, "not_found"),  # a proxy without this route
             ('"replace"', 429, "quota_exceeded"),  # a full schedule
         ):
             body = json.dumps({"error": "refused", "code": code})
@@ -266,23 +265,10 @@ class Delays(Case):
 
 
 @long
-@needs("release:0.5.0")
-class OlderWorkers(Case):
-    def older_worker(self, release, *words):
-        package = releases.extract_python_package(release, self.folder)
-        return self.worker("-Psolo", *words, PYTHONPATH=f"{self.folder}:{package}")
-
-    def test_a_part_of_0_5_wakes_and_that_version_runs_the_woken_message(self):
-        first = self.sleepy_worker()
-        self.start_chord(ELSEWHERE)
-        self.await_sleep()
-        self.kill(first)
-        self.sleepy_worker("-Qthird")
-        self.older_worker("0.5.0", "-Qcelery,other")
-        self.assertEqual(self.await_runs(1), ["collected 1"])
-
-    def assert_wakes_beside(self, release, old_queue, new_queue):
-        package = releases.extract_python_package(release, self.folder)
+@needs("release:0.10.0")
+class PreviousRelease(Case):
+    def assert_wakes(self, old_queue, new_queue):
+        package = releases.extract_python_package("0.10.0", self.folder)
         self.sleepy_worker("-Q", old_queue, PYTHONPATH=f"{self.folder}:{package}")
         self.sleepy_worker("-Q", new_queue)
         self.start_chord("[gated.s('go').set(queue='other')], collect.s()")
@@ -290,56 +276,11 @@ class OlderWorkers(Case):
         self.touch("go")
         self.assertEqual(self.await_runs(2), ["go", "collected 1"])
 
-    @needs("release:0.6.0")
-    def test_a_member_on_0_6_wakes_a_chord_of_this_version(self):
-        self.assert_wakes_beside("0.6.0", old_queue="other", new_queue="celery")
+    def test_its_member_wakes_a_chord_of_this_version(self):
+        self.assert_wakes(old_queue="other", new_queue="celery")
 
-    @needs("release:0.6.0")
-    def test_a_member_on_this_version_wakes_a_chord_of_0_6(self):
-        self.assert_wakes_beside("0.6.0", old_queue="celery", new_queue="other")
-
-    @needs("release:0.7.0")
-    def test_a_member_on_0_7_wakes_a_chord_of_this_version(self):
-        self.assert_wakes_beside("0.7.0", old_queue="other", new_queue="celery")
-
-    @needs("release:0.7.0")
-    def test_a_member_on_this_version_wakes_a_chord_of_0_7(self):
-        self.assert_wakes_beside("0.7.0", old_queue="celery", new_queue="other")
-
-    @needs("release:0.8.0")
-    def test_a_member_on_0_8_wakes_a_chord_of_this_version(self):
-        self.assert_wakes_beside("0.8.0", old_queue="other", new_queue="celery")
-
-    @needs("release:0.8.0")
-    def test_a_member_on_this_version_wakes_a_chord_of_0_8(self):
-        self.assert_wakes_beside("0.8.0", old_queue="celery", new_queue="other")
-
-    @needs("release:0.9.0")
-    def test_a_member_on_0_9_wakes_a_chord_of_this_version(self):
-        self.assert_wakes_beside("0.9.0", old_queue="other", new_queue="celery")
-
-    @needs("release:0.9.0")
-    def test_a_member_on_this_version_wakes_a_chord_of_0_9(self):
-        self.assert_wakes_beside("0.9.0", old_queue="celery", new_queue="other")
-
-    @needs("release:0.10.0")
-    def test_a_member_on_0_10_wakes_a_chord_of_this_version(self):
-        self.assert_wakes_beside("0.10.0", old_queue="other", new_queue="celery")
-
-    @needs("release:0.10.0")
-    def test_a_member_on_this_version_wakes_a_chord_of_0_10(self):
-        self.assert_wakes_beside("0.10.0", old_queue="celery", new_queue="other")
-
-    def test_a_chord_polls_once_a_member_has_ended_on_0_4(self):
-        self.older_worker("0.4.0", "-Qother")
-        self.start_chord(
-            "[gated.s(name).set(queue='other') for name in ('runs', 'go')], collect.s()"
-        )
-        self.await_runs(2)
-        self.sleepy_worker(IDLE="3000")
-        self.assert_polls()
-        self.touch("go")
-        self.assertEqual(self.await_runs(3)[2], "collected 2")
+    def test_a_member_on_this_version_wakes_its_chord(self):
+        self.assert_wakes(old_queue="celery", new_queue="other")
 
 
 def count_processor_seconds(pid):

@@ -198,6 +198,15 @@ class Buses:
     def publish_all(self, bus: str, events: list[tuple[str, Any]]) -> None:
         self.call(_calls.publish_many(bus, events), RETRY_FOR)
 
+    def check_version(self) -> None:
+        version = self.fetch("GET", "/capabilities")["server"]["version"]
+        if tuple(map(int, re.findall("[0-9]+", version))) < (0, 10):
+            raise Error(
+                f"headwayd {version} is too old for this package, which needs 0.10 or later; "
+                "upgrade and restart headwayd",
+                "not_supported",
+            )
+
     def find_size_limit(self) -> int:
         return int(self.fetch("GET", "/capabilities", None, RETRY_FOR)["limits"]["eventMaxBytes"])
 
@@ -238,7 +247,7 @@ class Buses:
             options: Json = {"storage": "persistent", **plan.options}
             options.update({} if size is None else {"keepBytes": size << 20})
             try:
-                self.call(_calls.put_bus(bus, options, "PUT", timeout=TIMEOUT), retry_for)
+                self.fetch("PUT", bus_path(bus), options, retry_for)
                 if size is None and plan.mebibytes:
                     log.warning(
                         'bus "%s" has the default keep-bytes, because %d MiB could not be reserved; '

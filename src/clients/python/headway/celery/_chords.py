@@ -10,8 +10,9 @@ The record consists of these events on the chord bus, which keeps events for as 
     chord.ID.claim     an unlock message asks to start the callback; the first claim wins
     chord.ID.done      the callback has been started, or has been failed
 
-A worker of version 0.4 publishes no parts, and Celery itself skips them after some failures. A
-result on the results bus therefore also ends a member, unless it is marked as provisional.
+A worker that may not use the chord bus publishes no parts, and Celery itself skips them after some
+failures. A result on the results bus therefore also ends a member, unless it is marked as
+provisional.
 """
 # mypy: disable-error-code="import"
 from __future__ import annotations
@@ -240,22 +241,18 @@ class Chord:
             if missing:
                 return missing
 
-    def drop_written(self, task_ids: list[Any], position: str) -> list[Any]:
-        """Returns those of `task_ids` that have no part."""
+    def drop_ended(self, task_ids: list[Any], position: str, began_ms: int) -> list[Any]:
+        """Returns those of `task_ids` that may not have ended.
+
+        Unlike find_missing(), this has a cost that does not depend on the size of the chord.
+        """
         ended = {
             event["topic"]
             for topics in in_batches(map(self._to_topic, task_ids))
             for page in self.buses.read_pages(self.bus, topics, position)
             for event in page["events"]
         }
-        return [task_id for task_id in task_ids if self._to_topic(task_id) not in ended]
-
-    def drop_ended(self, task_ids: list[Any], position: str, began_ms: int) -> list[Any]:
-        """Returns those of `task_ids` that may not have ended.
-
-        Unlike find_missing(), this has a cost that does not depend on the size of the chord.
-        """
-        missing = self.drop_written(task_ids, position)
+        missing = [task_id for task_id in task_ids if self._to_topic(task_id) not in ended]
         while missing and self.find_result(missing[-1], began_ms) is not None:
             missing.pop()
         return missing

@@ -102,8 +102,7 @@ class InterimStates:
         """Returns whether to write the pieces again, including the members and children they lack.
 
         They are rewritten only when the states since the last time have taken as much room as the
-        new pieces will, which keeps the total size linear. Rewriting also keeps the series short,
-        which matters because versions up to 0.6 do not read it.
+        new pieces will, which keeps the total size linear. Rewriting also keeps the series short.
         """
         has_grown = pieces.series is not None or pieces.n_children < self.n_children
         is_partial = pieces.names != sizes.keys() or ("children" in sizes and has_grown)

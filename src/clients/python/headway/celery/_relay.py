@@ -2,9 +2,8 @@
 """A thread in each worker that follows the chord bus, and wakes chords whose members cannot.
 
 A member that wakes its chord itself publishes its part with the name of its Waker as the event
-type. The relay asks only for the other types, so it reads no parts as long as all workers have this
-version and the same user or token. The parts of version 0.5 have the type "message". See _waking.py
-for how a chord is woken.
+type. The relay asks only for the other types, so it reads no parts as long as all workers have the
+same user or token. See _waking.py for how a chord is woken.
 """
 from __future__ import annotations
 

@@ -36,7 +36,7 @@ from ._values import (
 # The members that Celery itself adds to a state. They go into pieces if the state is too large.
 BOOKKEEPING = "children", "args", "kwargs"
 # The following members are added inside the serialized state instead of beside it in the event,
-# because version 0.4 can read a format other than JSON only as a plain string.
+# because the data of an event can be a plain string in a format other than JSON.
 PROVISIONAL = "headway_provisional"  # marks a final state that does not prove the end of its task
 INNER_PIECES = "headway_pieces"  # the reference to the pieces of a state that is not JSON
 LATER_CHILDREN = "headway_children"  # the children gained since the pieces were written
@@ -204,7 +204,7 @@ class States:
     def _shrink(self, topic: str, payload: str | bytes, tally: Tally | None) -> Iterator[Any]:
         """Yields ever smaller forms of a state, as the data of an event.
 
-        The compressed form comes last, because version 0.4 cannot read it.
+        The compressed form comes last, because it is the slowest to write and to read.
         """
         backend, extra = self.backend, {}
         yield to_data(payload, backend.content_type)

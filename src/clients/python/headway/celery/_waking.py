@@ -79,11 +79,7 @@ class Waker:
         return time.monotonic() < self.refused_until
 
     def wake(self, key: str) -> bool:
-        """Makes the message with `key` due now.
-
-        Returns False if headwayd refuses, as it does if it or its cluster's leader is older than
-        0.6.
-        """
+        """Makes the message with `key` due now. Returns False if headwayd refuses."""
         if self.is_refused():
             return False
         target = f"{bus_path(self.broker.tasks)}/scheduled/advance"
