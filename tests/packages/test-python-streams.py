@@ -33,7 +33,7 @@ class Notices(unittest.TestCase):
     def test_only_an_unknown_position_moves_a_reader_back(self):
         for notice, expected in (
             (message("2@a", "closed", reason="expired"), "10@a"),
-            (message("50@a", "closed", reason="expired"), "10@a"),
+            (message("50@a", "closed", reason="expired"), "50@a"),
             (message("0", "closed", reason="access"), "10@a"),
             (message("50@b", "closed", reason="limit"), "10@a"),
             (message("9@a", "position"), "10@a"),
@@ -90,7 +90,7 @@ class Notices(unittest.TestCase):
             subscription.feed(message("5@a", "replay_complete", truncated=True))
         self.assertFalse(subscription.feed(message("6@a"))[0].truncated)
 
-    def test_the_late_truncation_of_an_older_headwayd_is_told(self):
+    def test_a_truncation_during_the_replay_is_told(self):
         end = message("5@a", "replay_complete", truncated=True)
         self.assertTrue(Subscription("b", {}).feed(message("5@a") + end)[0].truncated)
         subscription = Subscription("b", {})

@@ -212,30 +212,32 @@ class Calls(Case):
             r'"report" is unchanged and keeps its time.*\n.*nothing was scheduled.*"once"',
         )
 
-    def test_the_priority_of_an_event_can_be_set(self):
+    def test_the_priority_of_an_event_cannot_be_set(self):
         self.client.publish("b", "t", priority=2)
         [event] = self.client.history("b")
-        for priority in 3, "high":
-            event.priority = priority
-            self.assertEqual(pickle.loads(pickle.dumps(event)).priority, priority)
-        del event.priority
+        self.assertRaises(AttributeError, setattr, event, "priority", 3)
         self.assertEqual(event.priority, 2)
 
-    def test_the_arguments_that_version_0_3_understood(self):
+    def test_plausible_arguments_are_understood(self):
         self.queue(1)
         self.client.publish("q", "7")
-        self.assertEqual(
-            [job["id"] for job in self.client.list_jobs("q", [b"2"], topics=[7, b"t"])], [2]
-        )
-        self.assertEqual(len(self.client.history("q", last=False, since=False)), 2)
+        self.assertEqual([job["id"] for job in self.client.list_jobs("q", "2", topics=[7])], [2])
         self.assertEqual(self.client.create_bus("other", queue="enabled")["whenFull"], "refuse")
-        self.client.schedule("q", "t", delay=HOUR, key="k")
-        self.assertEqual([self.client.cancel_scheduled("q", key) for key in (b"k", ["k"])], [1, 0])
-        self.assertEqual(self.client.cancel_scheduled("q", False, all=True), 0)
-        self.assertEqual(len(self.client.history("q", since=b"1h", limit=True)), 1)
-        for timing in {"delay": False}, {"at": 0}:
-            self.client.schedule("q", "t", **timing)
-        wait_for(lambda: len(self.client.history("q")) == 4)
+        self.client.schedule("q", "t", at=0)
+        wait_for(lambda: len(self.client.history("q")) == 3)
+
+    def test_a_whole_number_may_have_a_decimal_point(self):
+        client = self.client
+        self.queue(1)
+        self.assertEqual(client.create_group("q", "g", attempts=2.0)["attempts"], 2)
+        for priority in 2.0, "2.0":
+            client.publish("q", "t", priority=priority)
+        for selection in {"after": 1.0}, {"last": 2.0, "before": 4.0, "limit": 2.0}:
+            self.assertEqual([each.priority for each in client.history("q", **selection)], [2, 2])
+        for ids in 2.0, ["2.0"]:
+            self.assertEqual([job["id"] for job in client.list_jobs("q", ids, limit=1.0)], [2])
+        client.work("q", "g", lambda job: job.id, concurrency=2.0, until_empty=True)
+        self.assertEqual(client.wait("q", 2.0), 2)
 
     def test_operations_on_jobs(self):
         self.queue(1, 2, 3, attempts=1, types="message")
@@ -430,6 +432,13 @@ class Calls(Case):
             (TypeError, "pass it to the client", lambda: client.publish("b", "t", timeout=5)),
             (TypeError, "an id is", lambda: client.cancel_jobs("b", True)),
             (TypeError, "an id is", lambda: client.list_jobs("b", "1,2")),
+            (TypeError, "an id is", lambda: client.list_jobs("b", 2.5)),
+            (TypeError, "an id is", lambda: client.list_jobs("b", b"2")),
+            (TypeError, "strings", lambda: client.list_jobs("b", topics=b"t")),
+            (TypeError, "since 1970", lambda: client.history("b", until=False)),
+            (TypeError, "since 1970", lambda: client.history("b", since=b"1h")),
+            (TypeError, "the key", lambda: client.cancel_scheduled("b", b"k")),
+            (TypeError, "the key", lambda: client.cancel_scheduled("b", False, all=True)),
             (TypeError, "strings", lambda: client.list_jobs("b", topics=[["t"]])),
             (TypeError, "since 1970", lambda: client.history("b", since=60)),
             (TypeError, "since 1970", lambda: client.schedule("b", "t", at=time.time() * 1000)),

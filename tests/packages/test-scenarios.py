@@ -607,29 +607,6 @@ class Scenarios(rig.Case):
         self.assertEqual([start["attempt"] for start in driver.reports("started")], [1, 1, 1])
         self.assertNotIn("busy", "".join(driver.err) if "calls" in self.features else "")
 
-    @uses("worker")
-    def test_5_a_job_is_kept_for_a_headwayd_that_cannot_postpone(self):
-        self.queue({"postponeMs": 1500}, {}, attempts=1, retryMs=1500)
-        refusal = {"code": "invalid_option", "error": '"release" excludes "delayMs"'}
-        self.proxy.spoil(
-            "/nack.*delayMs", (400, {"Content-Type": "application/json"}, json.dumps(refusal))
-        )
-        driver = self.drive()
-        before = time.monotonic()
-        driver.work()
-        self.wait_job(2, "done")
-        driver.value(driver.send("finish", id=1))
-        self.wait_job(1, "done")
-        self.assertEqual({start["attempt"] for start in driver.reports("started")}, {1})
-        self.assertGreater(time.monotonic() - before, 1.5)
-        self.assertEqual(
-            [
-                (each.body["release"], each.body.get("delayMs"))
-                for each in self.proxy.seen("/nack")[:2]
-            ],
-            [(True, 1500), (True, None)],
-        )
-
     @long
     @uses("package")
     def test_5_many_large_results_arrive(self):
@@ -1001,18 +978,6 @@ class Scenarios(rig.Case):
         self.assertIn("root cause", job["stack"])
         self.assertNotRegex(job["reason"], "driv")
         self.assertNotRegex(job["stack"], r"_runners\.py|worker\.js")
-
-    @uses("package")
-    def test_8_a_headwayd_that_refuses_the_stack_gets_the_rest(self):
-        self.queue({"raise": "permanent"})
-        refusal = {"code": "invalid_option", "error": 'unknown option "stack"'}
-        self.proxy.spoil(
-            '/nack.*"stack"', (400, {"Content-Type": "application/json"}, json.dumps(refusal))
-        )
-        self.drive().work()
-        job = self.wait_job(1, "failed")
-        self.assertEqual((job["reason"], job["attempts"]), ("hopeless", 1))
-        self.assertEqual(["stack" in each.body for each in self.proxy.seen("/nack")], [True, False])
 
     # 9. Threads and processes
 

@@ -64,11 +64,16 @@ def check_flag(name: str, value: Any) -> bool:
     return bool(value)
 
 
+def to_whole(value: Any) -> Any:
+    """Returns an int for a whole number such as 2.0, and any other value as it is."""
+    return int(value) if isinstance(value, float) and value.is_integer() else value
+
+
 def to_priority(priority: Any) -> int:
     """Returns a valid priority. It may be given as a string, as from a form or the environment."""
     number = (
-        int(priority)
-        if isinstance(priority, str) and re.fullmatch(r"\s*[+-]?[0-9]\s*", priority)
+        float(priority)
+        if isinstance(priority, str) and re.fullmatch(r"\s*[+-]?[0-9](\.0+)?\s*", priority)
         else priority
     )
     if number is not None and (isinstance(number, bool) or number not in range(-9, 10)):
@@ -96,9 +101,7 @@ def to_zone_name(zone: str | datetime.tzinfo | None) -> str | None:
 
 def is_name(value: Any) -> bool:
     """Returns whether `value` can stand for a single string, as a number or a UUID can."""
-    return isinstance(value, (str, bytes)) or not (
-        value is None or isinstance(value, (bool, Iterable))
-    )
+    return isinstance(value, str) or not (value is None or isinstance(value, (bool, Iterable)))
 
 
 def to_list(names: Names) -> list[str] | None:
@@ -107,17 +110,14 @@ def to_list(names: Names) -> list[str] | None:
     items: list[Any] = [names] if isinstance(names, (str, bytes)) else list(names)
     if not all(map(is_name, items)):
         raise TypeError(f"expected a string or several strings, not {items!r:.80}")
-    return [
-        item if isinstance(item, str) else item.decode() if isinstance(item, bytes) else str(item)
-        for item in items
-    ]
+    return [item if isinstance(item, str) else str(item) for item in items]
 
 
 def to_ids(ids: Ids) -> list[int] | None:
     """Converts one id or several to a list of integers.
 
-    A string of digits, as from a URL or a command line, counts as one id. So does a Decimal, as
-    from a database.
+    A string of digits, as from a URL or a command line, counts as one id. So does a whole float,
+    or a Decimal, as from a database.
     """
     if ids is None:
         return None
@@ -128,10 +128,8 @@ def to_ids(ids: Ids) -> list[int] | None:
         if isinstance(given, Iterable) and not isinstance(given, (str, bytes, bytearray))
         else [given]
     ):
-        if re.fullmatch(
-            r"[0-9]{1,20}", item.decode(errors="replace") if isinstance(item, bytes) else str(item)
-        ):
-            numbers.append(int(item if isinstance(item, bytes) else str(item)))
+        if digits := re.fullmatch(r"([0-9]{1,20})(\.0+)?", str(item)):
+            numbers.append(int(digits[1]))
         elif isinstance(item, bool) or not hasattr(item, "__index__"):
             raise TypeError(
                 f"an id is {item!r:.80}; expected the number that publish() has returned"
@@ -149,16 +147,15 @@ def to_timestamp(name: str, moment: Any) -> float:
         return datetime.datetime.combine(moment, datetime.time()).timestamp()
     # Other numbers are refused, because a smaller one is probably meant as a duration, and a larger
     # one as milliseconds.
-    if isinstance(moment, (int, float)) and (moment == 0 or 1e9 <= moment < 1e11):
-        return moment
+    is_number = isinstance(moment, (int, float)) and not isinstance(moment, bool)
+    if is_number and (moment == 0 or 1e9 <= moment < 1e11):
+        return float(moment)
     raise TypeError(f"{name} is {moment!r}; expected a datetime, or seconds since 1970")
 
 
-def _to_time_parameter(name: str, moment: Moment | bytes) -> str | None:
-    if moment is None or moment is False:
-        return None
-    if isinstance(moment, (str, bytes)):
-        return moment.decode() if isinstance(moment, bytes) else moment
+def _to_time_parameter(name: str, moment: Moment) -> str | None:
+    if moment is None or isinstance(moment, str):
+        return moment
     if isinstance(moment, datetime.timedelta):
         return f"{round(abs(moment.total_seconds()) * 1000)}ms"
     return f"@{to_timestamp(name, moment):.3f}"
@@ -186,7 +183,7 @@ def selection(
         "until": _to_time_parameter("until", until),
         "values": check_flag("values", values),
         "fair": check_flag("fair", fair),
-        **counts,
+        **{name: to_whole(count) for name, count in counts.items()},
     }
 
 
@@ -205,5 +202,5 @@ def to_options(keywords: Mapping[str, Any]) -> Json:
             value = (
                 to_ms(name, value) if name.endswith("_ms") else math.ceil(to_ms(name, value) / 1000)
             )
-        options[name] = value
+        options[name] = to_whole(value)
     return options
