@@ -161,33 +161,38 @@ class Ranges(Case):
 
 
 class Events(Case):
-    def test_a_program_keeps_its_own_values_in_a_received_event(self):
+    def test_the_options_of_a_received_event_cannot_be_set(self):
         self.run_headway("pub", "b", "t", "1", "--priority=2")
         python = self.script(
             """
             event = Headway.Subscription(client=client, bus='b', position='0').next()
-            print(event.priority)
-            event.priority, event.cron, event.time_zone = 'high', 3, 4
-            print(event.priority, event.cron, event.time_zone, event.get_priority())"""
+            for name, value in ('priority', 3), ('cron', '@daily'), ('time_zone', 'UTC'):
+                try: setattr(event, name, value)
+                except AttributeError as error: print('received event' in str(error) and 'refused')
+            print(event.priority)"""
         )
         gjs = self.gjs(
             """
             const event = new Headway.Subscription({client, bus: 'b', position: '0'}).next();
-            print(event.priority);
-            Object.assign(event, {priority: 'high', cron: 3, timeZone: 4});
-            print(event.priority, event.cron, event.timeZone, event.get_priority());"""
+            for (const [name, value] of [['priority', 3], ['cron', '@daily'], ['timeZone', 'UTC']]) {
+                try { event[name] = value; }
+                catch (error) { print(error.message.includes('received event') && 'refused'); }
+            }
+            print(event.priority);"""
         )
         for program in python, gjs:
-            self.assertEqual(self.output(program), ["2", "high 3 4 2"])
+            self.assertEqual(self.output(program), [*["refused"] * 3, "2"])
 
-    def test_publishing_such_an_event_warns(self):
-        self.run_headway("pub", "b", "t", "1", "--principal=shop")
-        publish = "event.priority = 7; client.publish_events('c', [event])"
-        python = "event = Headway.Subscription(client=client, bus='b', position='0').next();"
-        gjs = "const event = new Headway.Subscription({client, bus: 'b', position: '0'}).next();"
-        for program in self.script(python + publish), self.gjs(gjs + publish):
-            self.assertEqual(program.wait_exit(), 0, program.err)
-            self.assertIn("published without the priority", str(program.err))
+    def test_a_whole_number_may_have_a_decimal_point(self):
+        python = self.script(
+            """
+            client.create_bus('b', None)
+            client.create_group('b', 'g', {'attempts': 2.0})
+            for _ in range(2): client.publish('b', 't', 1, priority=2.0)
+            print(Headway.Subscription(client=client, bus='b', position='0').next().priority)
+            for ids in 1.0, [2.0]: print(client.cancel_jobs('b', {'ids': ids}))"""
+        )
+        self.assertEqual(self.output(python), ["2", "1", "1"])
 
     def test_a_bad_priority_is_not_published(self):
         lines = self.output(

@@ -23,8 +23,6 @@ function pad(args, length) {
 }
 
 const CAUSES_MAX = 16;
-const OWN_VALUES = ['priority', 'cron', 'time_zone', 'timeZone'];
-const ORDINARY = {writable: true, enumerable: true, configurable: true};
 // A BigInt passes through JSON.stringify() and JSON.parse() as a string with this prefix.
 const MARK = `bigint:${Math.random().toString(36).slice(2)}:`;
 const MARKED = new RegExp(`"${MARK}(-?\\d+)"`, 'g');
@@ -97,10 +95,9 @@ function defineJson(event) {
     });
 }
 
-// A received event cannot change, but a program for version 0.4 is free to keep values of its own
-// under these names.
-function allowOwnValues(event) {
-    for (const name of OWN_VALUES) {
+// Without this, an assignment to a received event would only log a critical warning.
+function guardOptions(event) {
+    for (const name of ['priority', 'cron', 'time_zone', 'timeZone']) {
         const property = name.replace('Z', '_z');
         Object.defineProperty(event, name, {
             configurable: true,
@@ -109,19 +106,11 @@ function allowOwnValues(event) {
             },
             set(value) {
                 if (this.id || this.timestamp)
-                    Object.defineProperty(this, name, {value, ...ORDINARY});
-                else
-                    this[`set_${property}`](value ?? null);
+                    throw new TypeError(`cannot set ${name} of a received event; create a new event`);
+                this[`set_${property}`](value ?? null);
             },
         });
     }
-}
-
-function warnOfOwnValues(args) {
-    const {Event} = imports.gi.Headway;
-    const events = args.flat().filter(each => each instanceof Event);
-    if (events.some(event => OWN_VALUES.some(name => Object.hasOwn(event, name))))
-        warnOnce('a received event is published without the priority, cron or time_zone that was set on it; create a new event');
 }
 
 // Names an error and its causes.
@@ -143,12 +132,10 @@ function wrapPair(prototype, name, nArguments, isBlockingCancellable) {
 
     if (isBlockingCancellable) {
         prototype[name] = function (...args) {
-            warnOfOwnValues(args);
             return blocking.apply(this, pad(args, nArguments + 1));
         };
     }
     prototype[`${name}_async`] = function (...args) {
-        warnOfOwnValues(args);
         if (args[nArguments + 1] !== undefined)
             return start.apply(this, args);
         return new Promise(resolve => {
@@ -299,7 +286,7 @@ function _init() {
     wrapJobMethods(Headway.Client.prototype);
     wrapJob(Headway.Job.prototype);
     defineJson(Headway.Event.prototype);
-    allowOwnValues(Headway.Event.prototype);
+    guardOptions(Headway.Event.prototype);
     Headway.Subscription.prototype[Symbol.asyncIterator] = iterate;
     Headway.Worker.prototype[Symbol.asyncIterator] = iterate;
 }
