@@ -496,9 +496,8 @@ function clearLists() {
 const patternsOf = topic =>
   topic && (topic.endsWith('*') ? [topic] : [topic.replace(/\.$/, ''), topic.replace(/\.?$/, '.*')])
 
-// Resolves to a page of the jobs of `shown` that `selector` selects. The leader of a cluster bus
-// may be too old for `newer`.
-async function collectJobs(shown, selector, newer, after = 0) {
+// Resolves to a page of the jobs of `shown` that `selector` selects.
+async function collectJobs(shown, selector, after = 0) {
   const {bus, group, patterns} = shown
   const jobs = []
   let page = {next: after, more: report.jobs?.groups > 0}
@@ -514,11 +513,7 @@ async function collectJobs(shown, selector, newer, after = 0) {
       after: page.next,
       limit: PAGE_JOBS - jobs.length,
     }
-    page = await fetchJobs(bus, {...query, ...newer}).catch(error => {
-      if (error.code !== 'invalid_option') throw error
-      shown.hasOldLeader = true
-      return newer.postponed ? {jobs: []} : fetchJobs(bus, query)
-    })
+    page = await fetchJobs(bus, query)
     jobs.push(...page.jobs)
   }
   return {...page, jobs}
@@ -528,14 +523,14 @@ function loadPage(shown) {
   const {state, after} = shown
   if (state === 'scheduled')
     return loadSchedule(shown, position =>
-      collectJobs(shown, {state: 'retrying'}, {postponed: 1}, position),
+      collectJobs(shown, {state: 'retrying', postponed: 1}, position),
     )
-  return collectJobs(
-    shown,
-    {state: state === 'all' ? ALL_STATES.join() : state},
-    state === 'retrying' ? {postponed: 0} : NEWEST_FIRST.includes(state) && {order: 'newest'},
-    after,
-  )
+  const selector = {
+    state: state === 'all' ? ALL_STATES.join() : state,
+    ...(state === 'retrying' && {postponed: 0}),
+    ...(NEWEST_FIRST.includes(state) && {order: 'newest'}),
+  }
+  return collectJobs(shown, selector, after)
 }
 
 async function loadRows(shown) {
@@ -820,8 +815,7 @@ async function changeMany(action) {
   const shown = view
   const {bus, state, group, patterns} = shown
   const states = state === 'all' ? statesFor(action) : [state]
-  // An older leader of a cluster bus does not know the member `postponed`.
-  const skipsPostponed = state === 'retrying' && !shown.hasOldLeader
+  const skipsPostponed = state === 'retrying'
   const query = {
     state: states.join(),
     ...(group && {group}),

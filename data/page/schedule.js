@@ -153,8 +153,7 @@ export async function loadSchedule(view, fetchPostponed) {
 }
 
 // The number in a position stays the same when an event recurs.
-const keyOf = ({job, position, at, key}) =>
-  job ? `${job.id} ${job.group}` : (position?.split('-')[1] ?? `${at} ${key}`)
+const keyOf = ({job, position}) => (job ? `${job.id} ${job.group}` : position.split('-')[1])
 
 const summarizeData = ({job, text, event}) =>
   !event
@@ -198,8 +197,6 @@ function drawEntry(row, entry, summary) {
   )
   write(zone, timeZone ?? '')
   write(button, t('Remove'))
-  // The leader of a cluster bus may be too old to tell positions.
-  button.hidden = !job && !entry.position
   row.dataset.state = reason ? 'failed' : ''
   row.entry = entry
 }
