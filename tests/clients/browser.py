@@ -72,10 +72,11 @@ class Page:
         self.click_at(*self.hover(selector), count)
 
     def tab_to(self, selector):
-        harness.wait_for(
-            lambda: self.run(f"document.activeElement.matches({selector!r})") or self.press("Tab"),
-            f"the focus on {selector}",
-        )
+        def advance():
+            return self.run(f"document.activeElement.matches({selector!r})") or self.press("Tab")
+
+        # A list has hundreds of controls, and wait_for() pauses after each call.
+        harness.wait_for(lambda: any(advance() for _ in range(50)), f"the focus on {selector}")
 
 
 class Browser:
