@@ -278,14 +278,6 @@ export async function aBusCanExpire(bus) {
   assert.equal((await client.createBus(bus, { expireSeconds: 3600 })).expireSeconds, 3600);
 }
 
-export async function aMethodCanBeTheCallbackOfMap(bus) {
-  await Promise.all([bus].map(client.createBus.bind(client)));
-  assert.deepEqual(
-    (await Promise.all(['a', 'b'].map(client.publish.bind(client, bus, 't')))).sort(),
-    [1, 2],
-  );
-}
-
 // @long
 export async function aSignalAbortsCallsAndEndsSubscriptions(bus) {
   const [id] = await fill(bus, [1, 2]);
@@ -688,17 +680,15 @@ export async function anErrorIsSentWithItsNameAndMessage(bus) {
   });
 }
 
-export async function theArgumentsOfVersion03AreUnderstood(bus) {
+export async function onlyPlausibleOptionsAreUnderstood(bus) {
   const other = new Client({ onWarning: console });
   for (const options of [false, 0, '', [], new AbortController().signal])
     await other.publish(bus, 't', 1, options);
   await assert.rejects(other.publish(bus, 't', 1, AbortSignal.abort()), { name: 'AbortError' });
   assert.equal((await other.history(bus, { topics: [{ toString: () => 't' }] })).length, 5);
-  const warned = new Promise((resolve) => process.once('warning', resolve));
   for (const options of [5000, true, () => {}, new Map()])
-    await other.publish(bus, 't', 1, options);
-  assert.match((await warned).message, /this number has none and is ignored/);
-  assert.deepEqual(await other.publishMany(bus, ''), []);
+    await assert.rejects(other.publish(bus, 't', 1, options), /expected an object with options/);
+  await assert.rejects(other.publishMany(bus, ''), /must be an array/);
   assert.equal((await other.createBus(`${bus}-2`, { queue: 'enabled' })).whenFull, 'refuse');
 }
 

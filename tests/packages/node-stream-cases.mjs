@@ -55,15 +55,13 @@ export async function aMissingBeginningIsToldFirst(bus) {
 }
 
 // @long
-export async function anOlderHeadwaydTellsOfTruncationLast(bus) {
+export async function aTruncationDuringTheReplayIsTold(bus) {
   const { proxy } = await setUp(bus, 5);
   const end = notice('5@e', 'closed', { reason: 'end' });
   const replay = stream(event(5), notice('5@e', 'replay_complete', { truncated: true }), end);
-  for (const options of [{ last: 9 }, { limit: 1 }]) {
-    proxy.faults.push((_response, pass) => pass(), replay);
-    const events = await proxy.client.history(bus, options);
-    assert.deepEqual([events.truncated, events[0].truncated], [true, true]);
-  }
+  proxy.faults.push((_response, pass) => pass(), replay);
+  const events = await proxy.client.history(bus);
+  assert.deepEqual([events.truncated, events[0].truncated], [true, true]);
   proxy.faults.push(replay);
   await Readable.from(proxy.client.subscribe(bus, { after: 0 })).toArray();
   assert.match(warnings.join(), /the replay was truncated/);
@@ -107,7 +105,7 @@ export async function theEndOfAStreamMovesThePositionForwardWithinItsEpoch(bus) 
   for (const [position, reason, expected] of [
     ['7@e', 'stop', '7@e'],
     ['7@f', 'stop', '5@e'],
-    ['7@e', 'expired', '5@e'],
+    ['7@e', 'expired', '7@e'],
   ]) {
     for (const read of [readers[0], () => readers[1]({ ticket: () => 'hwt_any' })]) {
       proxy.faults.push(

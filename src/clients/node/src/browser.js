@@ -582,8 +582,7 @@ export class Subscription {
    * that leads to a reconnect.
    *
    * The position of the notice is adopted, because it skips the last events that did not match.
-   * There are two exceptions. A position of another epoch would skip the gap that reports the new
-   * epoch. With the reason `expired`, the position from a headwayd before 0.6 can be stale.
+   * A position of another epoch is not, because it would skip the gap that reports the new epoch.
    * @param {Event} notice
    * @param {string | undefined} position
    * @param {Head} head
@@ -597,8 +596,7 @@ export class Subscription {
       else this.#noteLoss(-1, 'the bus was closed');
     }
     if (['end', 'bus'].includes(reason)) return;
-    if (reason !== 'expired' && current && position && isBefore(current, position))
-      this.#advance(position);
+    if (current && position && isBefore(current, position)) this.#advance(position);
     // If a permission has ended, the next request gets the refusal.
     throw new HeadwayError('unavailable', `headwayd ended the stream (${message ?? reason})`, {
       details: { reason, retryAfterMs: retryAfterMs(head) },
@@ -669,8 +667,8 @@ export class Subscription {
   }
 
   /**
-   * Records that the beginning of the replay is missing. An older headwayd says so only after the
-   * replay. If the first event has been delivered by then, a warning has to replace its mark.
+   * Records that the beginning of the replay is missing. If events expire during the replay, headwayd
+   * may say so after the first event has been delivered. A warning then has to replace its mark.
    */
   #noteTruncation() {
     const { bus, follows, warn, onLoss } = this.#options;

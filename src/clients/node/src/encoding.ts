@@ -50,7 +50,7 @@ export function checkData<E extends { topic: unknown; data: unknown; priority?: 
       'invalid_json',
       `the data of an event must be a JSON value, not ${typeof event?.data}; use null for none`,
     );
-  // The default priority is left out, because an older headwayd does not know this member.
+  // The default priority is left out of the request.
   return event.priority === 0 || event.priority === null
     ? { ...event, priority: undefined }
     : event;

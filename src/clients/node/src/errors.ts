@@ -121,38 +121,15 @@ export function checkRange(name: string, value: number, least: number, most = In
   );
 }
 
-let hasWarnedOfOptions = false;
-
-function holdsNoOption(value: unknown): boolean {
-  return (
-    ['number', 'boolean', 'function'].includes(typeof value) ||
-    ((value instanceof Map || value instanceof Set) && value.size === 0)
-  );
-}
-
 /**
  * @internal Returns `options` after checking that it is an object of options. Destructuring alone
  * would accept a number or a string, and silently find no option in it.
- *
- * A method that also works without its options passes its `arguments` as `all`. A value that cannot
- * hold any option, such as a number, then only causes a warning.
  */
-export function checkOptions<O>(options: O, all: ArrayLike<unknown> = []): O {
-  // As the callback of map() or forEach(), a method gets an index and the array as the last of all
-  // its arguments.
-  if (typeof options === 'number' && Array.isArray(all[all.length - 1])) return {} as O;
+export function checkOptions<O>(options: O): O {
   // A falsy value means no options, so that a caller can write `isUrgent && { key }`.
   if ((!options && options !== null) || (Array.isArray(options) && options.length === 0))
     return {} as O;
   if (options instanceof AbortSignal) return { signal: options } as O;
-  if (all.length > 0 && holdsNoOption(options)) {
-    if (!hasWarnedOfOptions)
-      process.emitWarning(
-        `headway: expected an object with options; this ${typeof options} has none and is ignored`,
-      );
-    hasWarnedOfOptions = true;
-    return {} as O;
-  }
   const refuse = (message: string) => new HeadwayError('invalid_option', message);
   if (typeof options !== 'object' || options === null)
     throw refuse(
