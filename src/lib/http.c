@@ -121,23 +121,11 @@ is_local (const char *host)
                          : g_str_equal (host, "localhost");
 }
 
-/* Returns: @name in lower case, with a dot at each end. */
+/* Returns: (transfer full): @name without the dot that may end it. */
 static char *
-dup_dotted (const char *name)
+dup_undotted (const char *name)
 {
-  g_autofree char *lower = g_ascii_strdown (name, -1);
-
-  return g_strconcat (*name == '.' ? "" : ".", lower, g_str_has_suffix (name, ".") ? "" : ".",
-                      NULL);
-}
-
-static gboolean
-is_in_domain (const char *host, const char *domain)
-{
-  g_autofree char *name = dup_dotted (host);
-  g_autofree char *suffix = dup_dotted (domain);
-
-  return !g_str_equal (suffix, ".") && g_str_has_suffix (name, suffix);
+  return g_strndup (name, strlen (name) - (g_str_has_suffix (name, ".") ? 1 : 0));
 }
 
 static const char *
@@ -156,17 +144,26 @@ static gboolean
 is_exempt_from_proxy (const char *host)
 {
   g_auto (GStrv) entries = g_strsplit_set (get_no_proxy (), ", \t", -1);
-  g_autoptr (GInetAddress) address = g_inet_address_new_from_string (host);
+  g_autofree char *name = dup_undotted (host);
+  g_autofree char *uri = g_uri_join (G_URI_FLAGS_NONE, "http", NULL, name, 80, "", NULL, NULL);
+  gboolean is_exempt = g_strv_contains ((const char *const *) entries, "*");
 
-  for (char **entry = entries; *entry != NULL; entry++)
+  /* One entry at a time, because an empty name would end the list of a resolver. */
+  for (char **at = entries; *at != NULL && !is_exempt; at++)
     {
-      g_autoptr (GInetAddressMask) mask = g_inet_address_mask_new_from_string (*entry, NULL);
+      g_autofree char *entry = dup_undotted (*at);
+      g_autoptr (GProxyResolver) resolver = NULL;
+      g_auto (GStrv) proxies = NULL;
 
-      if (g_str_equal (*entry, "*") || (address == NULL && is_in_domain (host, *entry)) ||
-          (mask != NULL && address != NULL && g_inet_address_mask_matches (mask, address)))
-        return TRUE;
+      /* curl knows no brackets, ports or schemes, and GIO would log a warning for some of them. */
+      if (*entry == '[' ||
+          (strchr (entry, ':') != NULL && strchr (entry, ':') == strrchr (entry, ':')))
+        continue;
+      resolver = g_simple_proxy_resolver_new ("proxy://", (char *[]){ entry, NULL });
+      proxies = g_proxy_resolver_lookup (resolver, uri, NULL, NULL);
+      is_exempt = proxies != NULL && g_str_equal (proxies[0], "direct://");
     }
-  return FALSE;
+  return is_exempt;
 }
 
 /* The database itself would read the file only during the handshake, without a limit, and ignore

@@ -189,11 +189,18 @@ class NoProxy(ProxyCase):
             "orp.localhost",
             "queue.corp,a.queue.corp.localhost",
             ".,",
+            "other, .,, corp.localhost",
         )
         cases = [{"no_proxy": text} for text in lists] + [{"no_proxy": "", "NO_PROXY": lists[0]}]
         expected = [self.is_proxied("curl", "-s", f"{url}/bus", **case) for case in cases]
         found = [self.is_proxied(HEADWAY, f"--http={url}", "buses", **case) for case in cases]
         self.assertEqual((found, set(expected)), (expected, {True, False}))
+
+    def test_entries_that_are_no_host_are_skipped_without_a_warning(self):
+        url = self.proxy.address.replace("127.0.0.1", "queue.corp.localhost")
+        command = HEADWAY, f"--http={url}", "buses"
+        no_proxy = "[::1],http://other,corp.localhost"
+        self.assertFalse(self.is_proxied(*command, no_proxy=no_proxy, G_DEBUG="fatal-warnings"))
 
 
 if __name__ == "__main__":
