@@ -4,15 +4,26 @@
 #include "engine/serialize.h"
 
 #include "base/error.h"
+#include "base/names.h"
 
 /* --- Requests -------------------------------------------------------------------------------- */
+
+/* A condition is part of the name, so that a leader that does not know it refuses the request. */
+static const char *const put_names[] = {
+  [HW_UNCONDITIONAL] = "CreateGroup",
+  [HW_IF_ABSENT] = "CreateGroupIfAbsent",
+  [HW_IF_PRESENT] = "CreateGroupIfPresent",
+  NULL,
+};
 
 GVariant *
 hw_request_serialize (const HwRequest *self)
 {
   const HwOperation *operation = &hw_operations[self->operation];
+  const char *name =
+    self->condition != HW_UNCONDITIONAL ? put_names[self->condition] : operation->name;
 
-  return g_variant_new ("(smsms@a{sv})", operation->name, self->group, self->connection,
+  return g_variant_new ("(smsms@a{sv})", name, self->group, self->connection,
                         hw_fields_to_dict (operation->request, self, self->given, NULL));
 }
 
@@ -22,9 +33,11 @@ hw_request_deserialize (HwRequest *self, GVariant *value, GError **error)
   g_autoptr (GVariant) dict = NULL;
   const char *name, *group, *connection;
   HwOperationId id;
+  guint condition;
 
   g_variant_get (value, "(&sm&sm&s@a{sv})", &name, &group, &connection, &dict);
-  id = hw_operation_find (name);
+  condition = hw_name_find (put_names, name);
+  id = put_names[condition] != NULL ? HW_OPERATION_PUT_GROUP : hw_operation_find (name);
   if (id == HW_N_OPERATIONS || (group != NULL) != hw_operation_has_group (&hw_operations[id]))
     {
       g_set_error (error, HW_ERROR, HW_ERROR_NOT_SUPPORTED,
@@ -32,6 +45,8 @@ hw_request_deserialize (HwRequest *self, GVariant *value, GError **error)
       return FALSE;
     }
   hw_request_init (self, id, group);
+  if (id == HW_OPERATION_PUT_GROUP)
+    self->condition = (HwCondition) condition;
   self->connection = connection;
   return hw_fields_parse (dict, hw_operations[id].request, self, &self->given, error);
 }

@@ -5,8 +5,10 @@
 #include "http/operations.h"
 
 #include "base/clock.h"
+#include "base/error.h"
 #include "base/fields-json.h"
 #include "engine/requests.h"
+#include "http/conditions.h"
 #include "wire/frame.h"
 
 /* Enough for the longest list of receipts in indented JSON. */
@@ -62,6 +64,16 @@ give_back_unread (HwHttpRequest *request, const HwReply *reply)
   return TRUE;
 }
 
+/* Returns: FALSE if the outcome of a PUT shows that its condition has not held, and the request is
+ * answered. */
+static gboolean
+check_put (HwHttpRequest *request, const HwReply *reply, const GError *error)
+{
+  if (g_error_matches (error, HW_ERROR, HW_ERROR_NO_SUCH_GROUP))
+    return hw_http_condition_check_target (request, FALSE);
+  return reply == NULL || hw_http_condition_check_target (request, !reply->is_created);
+}
+
 static void
 on_reply (const HwReply *reply, const GError *error, gpointer user_data)
 {
@@ -73,6 +85,8 @@ on_reply (const HwReply *reply, const GError *error, gpointer user_data)
   G_GNUC_UNUSED g_autoptr (HwHttpRequest) held = is_long_poll (call) ? NULL : request;
   GString *json;
 
+  if (call->id == HW_OPERATION_PUT_GROUP && !check_put (request, reply, error))
+    return;
   if (reply == NULL)
     hw_http_request_answer_error (request, error);
   else if (fields->key == NULL) /* the reply has no fields */
@@ -126,6 +140,8 @@ serve (HwHttpRequest *request)
   if (bus == NULL)
     return;
   hw_request_init (&decoded, call->id, group);
+  if (call->id == HW_OPERATION_PUT_GROUP)
+    decoded.condition = hw_http_condition_get (request);
   if (!hw_operation_has_body (operation))
     hw_http_query_parse (request->query, operation->request, &decoded, &decoded.given, &error);
   else if (hw_http_request_get_json (request, &json, &error))

@@ -7,6 +7,7 @@
 #include "http/presences.h"
 
 #include "base/error.h"
+#include "http/conditions.h"
 
 #include <string.h>
 
@@ -185,6 +186,8 @@ serve_poll (HwHttpRequest *request, GError **error)
   if (!check_name (name, error) || !hw_http_query_get_wait (request->query, &wait_us, error))
     return FALSE;
   self = find_entry_or_end_stale (request, name);
+  if (!hw_http_condition_check_target (request, self != NULL))
+    return TRUE;
   if (self == NULL)
     {
       self = add_entry (request, name, error);

@@ -4,8 +4,9 @@
 import http.client
 import json
 import socket
+from concurrent.futures import ThreadPoolExecutor
 
-from daemon_case import DaemonCase, main, wait_for
+from daemon_case import DaemonCase, example, main, wait_for
 from support import needs
 
 GROUP = "/bus/b/groups/g"
@@ -272,6 +273,74 @@ class FullBusTest(GroupCase):
         self.assertEqual(
             (seen, json.load(publisher.getresponse())["count"]), (list(range(600)), 600)
         )
+
+
+class ConditionTest(GroupCase):
+    ABSENT = {"If-None-Match": "*"}
+    PRESENT = {"If-Match": "*"}
+
+    def refuse(self, method, path, body, headers):
+        self.assertEqual(self.ask(method, path, body, 412, **headers)["code"], "precondition_failed")
+
+    def test_a_put_can_demand_that_its_target_is_absent_or_present(self):
+        for path, body, created, kept in (
+            ("/bus/b", {}, 201, 200),
+            ("/bus/d", {"storage": "durable"}, 201, 200),
+            ("/session/s", {}, 201, 200),
+            (GROUP, {}, 201, 200),
+            ("/bus/d/groups/g", {}, 201, 200),
+            ("/bus/b/snapshot", {"a": 1}, 204, 204),
+            ("/presences/p?wait=0", None, 201, 204),
+        ):
+            with self.subTest(path):
+                self.refuse("PUT", path, body, self.PRESENT)
+                self.refuse("PUT", path, body, self.PRESENT | self.ABSENT)
+                self.ask("PUT", path, body, created, **self.ABSENT)
+                self.refuse("PUT", path, body, self.ABSENT)
+                self.ask("PUT", path, body, kept, **self.PRESENT)
+                self.ask("PUT", path, body, kept, **{"If-None-Match": '"*"'})
+
+    def test_a_failed_condition_changes_nothing(self):
+        self.ask("PUT", "/bus/b", {"ringSize": 9}, 201)
+        self.ask("PUT", GROUP, {"attempts": 3}, 201)
+        before = self.ask("GET", "/bus/b"), self.ask("GET", GROUP)
+        tagged = {"If-Match": '"a", W/"*"'}
+        for request in (
+            ("PUT", GROUP, {"attempts": 9}),
+            ("PUT", GROUP, {"topics": ["other"]}),
+            ("DELETE", GROUP, None),
+            ("PUT", "/bus/b", {"ringSize": 8}),
+            ("PATCH", "/bus/b", {"ringSize": 8}),
+            ("DELETE", "/bus/b", None),
+            ("PUT", "/bus/b/topics/t?retain=1", 1),
+        ):
+            for headers in self.ABSENT, tagged:
+                self.refuse(*request, headers)
+        for path in "/bus/b/events", "/batches", f"{GROUP}/take", "/tokens", "/tickets":
+            self.refuse("POST", path, {"topic": "t", "data": 1}, tagged)
+        self.assertEqual((self.ask("GET", "/bus/b", **tagged), self.ask("GET", GROUP)), before)
+        self.assertEqual(self.ask("PUT", GROUP, {"attempts": 9}, **self.PRESENT)["attempts"], 9)
+        self.ask("DELETE", GROUP, None, 204, **self.PRESENT)
+
+    def test_only_one_of_several_creators_wins(self):
+        def put(path, body):
+            return self.headwayd.http("PUT", path, body, **self.ABSENT).status
+
+        self.publish(1)
+        with ThreadPoolExecutor(8) as pool:
+            statuses = list(pool.map(lambda _: put("/bus/d", {"storage": "durable"}), range(8)))
+            self.assertEqual(sorted(statuses), [201] + [412] * 7)
+            # The first group of the bus b waits for a move to the disk.
+            for path in GROUP, "/bus/d/groups/g":
+                statuses = list(pool.map(put, [path] * 8, [{"attempts": n + 1} for n in range(8)]))
+                self.assertEqual(sorted(statuses), [201] + [412] * 7)
+                self.assertEqual(self.ask("GET", path)["attempts"], statuses.index(201) + 1)
+
+    def test_the_example_of_the_manual_creates_only_once(self):
+        self.ask("PUT", "/bus/builds", {}, 201)
+        script = example("http-api.md", "-H 'If-None-Match")
+        self.assertEqual(json.loads(self.shell(script))["attempts"], 3)
+        self.assertEqual(json.loads(self.shell(script))["code"], "precondition_failed")
 
 
 if __name__ == "__main__":

@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "http/conditions.h"
+
+static gboolean
+has_star (const HwHttpRequest *request, const char *name)
+{
+  return soup_message_headers_header_contains (request->header.fields, name, "*");
+}
+
+/* Returns: FALSE. */
+static gboolean
+refuse (HwHttpRequest *request, const char *message)
+{
+  hw_http_request_answer_text (request, 412, "precondition_failed", "%s", message);
+  return FALSE;
+}
+
+gboolean
+hw_http_condition_check (HwHttpRequest *request)
+{
+  gboolean has_match;
+
+  if (hw_http_request_is_get (request))
+    return TRUE;
+  has_match = hw_http_request_get_header (request, "If-Match") != NULL;
+  if (has_match && !has_star (request, "If-Match"))
+    return refuse (request, "If-Match cannot hold, because headwayd has no entity tags; omit the "
+                            "header, or use If-Match: *");
+  if (hw_http_request_is_method (request, "POST") || !has_star (request, "If-None-Match"))
+    return TRUE;
+  if (has_match)
+    return refuse (request, "If-Match and If-None-Match: * cannot both hold; omit one of them");
+  if (!hw_http_request_is_method (request, "PUT") ||
+      hw_http_request_is_below_bus (request, "topics"))
+    return refuse (request, "If-None-Match: * can only hold for the PUT of a bus, group, snapshot "
+                            "or presence; omit the header");
+  return TRUE;
+}
+
+HwCondition
+hw_http_condition_get (const HwHttpRequest *request)
+{
+  if (has_star (request, "If-None-Match"))
+    return HW_IF_ABSENT;
+  return has_star (request, "If-Match") ? HW_IF_PRESENT : HW_UNCONDITIONAL;
+}
+
+gboolean
+hw_http_condition_check_target (HwHttpRequest *request, gboolean exists)
+{
+  if (hw_http_condition_get (request) != (exists ? HW_IF_ABSENT : HW_IF_PRESENT))
+    return TRUE;
+  return refuse (request, exists ? "the resource already exists; omit If-None-Match to change it"
+                                 : "the resource does not exist; omit If-Match to create it");
+}
