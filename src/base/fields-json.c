@@ -43,17 +43,6 @@ read_number (const HwField *field, const HwJson *json)
                                         : g_variant_new_uint64 (number);
 }
 
-static GVariant *
-read_integer (const char *text, gsize length)
-{
-  g_autofree char *copy = g_strndup (text, MIN (length, HW_DIGITS_MAX));
-  gint64 number;
-
-  return g_ascii_string_to_signed (copy, 10, G_MININT32, G_MAXINT32, &number, NULL)
-           ? g_variant_new_int32 ((gint32) number)
-           : NULL;
-}
-
 /* Sets each element of @members to the value in @object for the field with the same index. One pass
  * does this, because a search for each field would skip over a large event again and again. */
 static void
@@ -196,6 +185,7 @@ static GVariant *
 read_value (const HwField *field, const HwJson *json)
 {
   gboolean is_true;
+  int integer;
   char *text;
 
   switch (field->type)
@@ -207,7 +197,7 @@ read_value (const HwField *field, const HwJson *json)
     case HW_FIELD_TIME:
       return read_number (field, json);
     case HW_FIELD_INT32:
-      return read_integer (json->text, json->length);
+      return hw_json_get_int (json, G_MAXINT32, &integer) ? g_variant_new_int32 (integer) : NULL;
     case HW_FIELD_WORD:
     case HW_FIELD_STRING:
       text = hw_json_dup_string (json, NULL);
@@ -403,12 +393,13 @@ hw_field_parse_text (const HwField *self, const char *name, const char *text, GE
     return g_variant_new_string (text);
   if (self->type == HW_FIELD_INT32)
     {
-      /* In a URL, a plus sign arrives as a blank. */
-      GVariant *value = read_integer (text + (*text == ' ' ? 1 : 0), HW_DIGITS_MAX);
+      gint64 integer;
 
-      if (value == NULL)
-        hw_field_refuse_integer (self, name, text, error);
-      return value;
+      /* In a URL, a plus sign arrives as a blank. */
+      if (hw_int_parse (text + (*text == ' ' ? 1 : 0), G_MAXINT32, &integer))
+        return g_variant_new_int32 ((gint32) integer);
+      hw_field_refuse_integer (self, name, text, error);
+      return NULL;
     }
   if (is_boolean && (g_str_equal (text, "0") || g_str_equal (text, "1")))
     return g_variant_new_boolean (*text == '1');

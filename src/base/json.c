@@ -841,27 +841,63 @@ hw_json_append_decoded (GString *out, const HwJson *string)
     }
 }
 
+static inline gboolean
+append_digit (guint64 *sum, char digit)
+{
+  return g_uint64_checked_mul (sum, *sum, 10) &&
+         g_uint64_checked_add (sum, *sum, (guint64) (digit - '0'));
+}
+
+/* Applies the fraction and the exponent from @at on to @sum. FALSE unless the result is whole. A
+ * double would round large ids, and take 1.00000000000000001 for 1. */
+static gboolean
+scale_exactly (const char *at, const char *end, guint64 *sum)
+{
+  g_autofree char *rest = g_strndup (at, (gsize) (end - at));
+  const char *mark = rest + strcspn (rest, "eE");
+  gint64 exponent = *mark != '\0' ? g_ascii_strtoll (mark + 1, NULL, 10) : 0;
+
+  for (const char *digit = rest + 1; digit < mark; digit++)
+    {
+      if (exponent > 0 ? !append_digit (sum, *digit) : *digit != '0')
+        return FALSE;
+      exponent -= exponent > 0 ? 1 : 0;
+    }
+  for (; exponent > 0 && *sum > 0; exponent--)
+    if (!append_digit (sum, '0'))
+      return FALSE;
+  for (; exponent < 0 && *sum > 0 && *sum % 10 == 0; exponent++)
+    *sum /= 10;
+  return exponent == 0 || *sum == 0;
+}
+
 gboolean
 hw_json_get_uint (const HwJson *number, guint64 maximum, guint64 *value)
 {
+  const char *at = number->text, *end = at + number->length;
   guint64 sum = 0;
 
-  g_return_val_if_fail (number != NULL && value != NULL, FALSE);
-
-  if (number->type != HW_JSON_NUMBER)
+  if (number->type != HW_JSON_NUMBER || *at == '-')
     return FALSE;
-
-  for (gsize i = 0; i < number->length; i++)
-    {
-      if (!g_ascii_isdigit (number->text[i]) || !g_uint64_checked_mul (&sum, sum, 10) ||
-          !g_uint64_checked_add (&sum, sum, (guint64) (number->text[i] - '0')))
-        return FALSE;
-    }
-  if (sum > maximum)
+  for (; at < end && g_ascii_isdigit (*at); at++)
+    if (!append_digit (&sum, *at))
+      return FALSE;
+  if ((at < end && !scale_exactly (at, end, &sum)) || sum > maximum)
     return FALSE;
-
   *value = sum;
+  return TRUE;
+}
 
+gboolean
+hw_json_get_int (const HwJson *number, int maximum, int *value)
+{
+  gsize n_signs = number->type == HW_JSON_NUMBER && *number->text == '-' ? 1 : 0;
+  const HwJson digits = { number->text + n_signs, number->length - n_signs, number->type };
+  guint64 magnitude;
+
+  if (!hw_json_get_uint (&digits, (guint64) maximum, &magnitude))
+    return FALSE;
+  *value = n_signs > 0 ? -(int) magnitude : (int) magnitude;
   return TRUE;
 }
 

@@ -103,8 +103,10 @@ char *hw_json_dup_string (const HwJson *string, GError **error);
 /* Appends the decoded @string to @out, where U+0000 is a NUL byte. */
 void hw_json_append_decoded (GString *out, const HwJson *string);
 
-/* FALSE if @number is over @maximum, or no integer without sign, fraction and exponent. */
+/* FALSE if @number is over @maximum, has a sign, or is not whole. `2.0` and `2e3` are whole. */
 gboolean hw_json_get_uint (const HwJson *number, guint64 maximum, guint64 *value);
+/* The same for a number from -@maximum to @maximum. */
+gboolean hw_json_get_int (const HwJson *number, int maximum, int *value);
 /* FALSE if @json is no boolean. */
 gboolean hw_json_get_boolean (const HwJson *json, gboolean *value);
 /* TRUE for a number that fits a double without becoming infinite. */

@@ -3,24 +3,20 @@
 
 #include "base/position.h"
 
+#include "base/units.h"
+
 #include <string.h>
 
 gboolean
 hw_position_parse (const char *text, guint64 *id, const char **epoch)
 {
-  char *end;
+  const char *mark = text != NULL ? strchr (text, '@') : NULL;
+  g_autofree char *number = mark != NULL ? g_strndup (text, (gsize) (mark - text)) : NULL;
 
   *id = 0;
-  *epoch = NULL;
-  /* g_ascii_strtoull() would take blanks and signs. */
-  if (text == NULL || !g_ascii_isdigit (*text))
-    return FALSE;
-
-  *id = g_ascii_strtoull (text, &end, 10);
-  if (*end == '@')
-    *epoch = end + 1;
-  return *id <= HW_ID_MAX &&
-         (*end == '\0' || (hw_epoch_is_valid (*epoch) && strlen (*epoch) >= HW_EPOCH_SHORT));
+  *epoch = mark != NULL ? mark + 1 : NULL;
+  return text != NULL && hw_uint_parse (mark != NULL ? number : text, 0, HW_ID_MAX, id) &&
+         (mark == NULL || (hw_epoch_is_valid (*epoch) && strlen (*epoch) >= HW_EPOCH_SHORT));
 }
 
 gboolean

@@ -6,6 +6,7 @@
 #include "base/units.h"
 
 #include "base/error.h"
+#include "base/json.h"
 
 #include <string.h>
 
@@ -49,6 +50,30 @@ typedef struct
   const char *suffix;  /* borrowed, not terminated */
   gsize suffix_length;
 } Term;
+
+gboolean
+hw_uint_parse (const char *text, guint64 minimum, guint64 maximum, guint64 *value)
+{
+  HwJson json;
+
+  if (g_ascii_string_to_unsigned (text, 10, minimum, maximum, value, NULL))
+    return TRUE;
+  json = hw_json_parse (text);
+  return json.length == strlen (text) && !g_str_has_suffix (text, ".000") &&
+         hw_json_get_uint (&json, maximum, value) && *value >= minimum;
+}
+
+gboolean
+hw_int_parse (const char *text, int maximum, gint64 *value)
+{
+  guint64 magnitude;
+
+  if (!hw_uint_parse (text + (*text == '-' || *text == '+' ? 1 : 0), 0, (guint64) maximum,
+                      &magnitude))
+    return FALSE;
+  *value = *text == '-' ? -(gint64) magnitude : (gint64) magnitude;
+  return TRUE;
+}
 
 static const char *
 skip_spaces (const char *at)
@@ -168,8 +193,7 @@ hw_start_rate_parse (const char *text, HwStartRate *rate, GError **error)
   g_autofree char *period = g_strconcat (g_ascii_isalpha (*given) ? "1" : "", given, NULL);
 
   *rate = (HwStartRate){ 0 };
-  if (g_ascii_string_to_unsigned (g_strstrip (parts[0]), 10, 0, RATE_COUNT_MAX, &rate->count,
-                                  NULL) &&
+  if (hw_uint_parse (g_strstrip (parts[0]), 0, RATE_COUNT_MAX, &rate->count) &&
       (parts[1] == NULL ? rate->count == 0
                         : hw_duration_parse (period, 0, &rate->period_us) &&
                             rate->period_us >= G_TIME_SPAN_MILLISECOND &&
@@ -194,7 +218,7 @@ parse (const char *text, HwUnit unit, guint64 *value)
   g_autofree char *stripped = g_strstrip (g_strdup (text));
   gint64 duration_us;
 
-  if (g_ascii_string_to_unsigned (stripped, 10, 0, G_MAXUINT64, value, NULL))
+  if (hw_uint_parse (stripped, 0, G_MAXUINT64, value))
     return TRUE;
   if (unit == HW_UNIT_BYTES)
     return parse_size (text, value);

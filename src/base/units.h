@@ -9,7 +9,7 @@ G_BEGIN_DECLS
 /* What a flag or a setting measures. A number without a suffix is in this unit. */
 typedef enum
 {
-  HW_UNIT_COUNT,        /* digits only */
+  HW_UNIT_COUNT,        /* 20, 20.0, 2e1 */
   HW_UNIT_BYTES,        /* 4096, 512M, 1.5G, 64 KiB; every suffix is a power of 1024 */
   HW_UNIT_SECONDS,      /* 90, 5m, 7d, 1h30m, 10 min */
   HW_UNIT_MILLISECONDS, /* the same suffixes, and 250ms */
@@ -18,6 +18,12 @@ typedef enum
 /* The unit that a name such as `keep-bytes`, `uid-bytes-per-second`, `keep-seconds` or
  * `handler-idle-grace-ms` implies. */
 HwUnit hw_unit_from_name (const char *name);
+
+/* Parses a whole number without sign or white space, which may also be written as in JSON, such as
+ * `2.0` or `2e3`. `1.000` is refused, because in many countries it means a thousand. */
+gboolean hw_uint_parse (const char *text, guint64 minimum, guint64 maximum, guint64 *value);
+/* The same for a number from -@maximum to @maximum, which may have either sign. */
+gboolean hw_int_parse (const char *text, int maximum, gint64 *value);
 
 /**
  * hw_unit_parse:

@@ -7,6 +7,7 @@
 #include "base/json.h"
 #include "base/limits.h"
 #include "base/names.h"
+#include "base/operations.h"
 #include "lib/error.h"
 #include "lib/event.h"
 
@@ -81,17 +82,6 @@ read_json (char **text, HwJson value)
 }
 
 static gboolean
-parse_priority (HwJson value, int *priority)
-{
-  const char *digit = value.text + (*value.text == '-' ? 1 : 0);
-
-  if (digit + 1 != value.text + value.length)
-    return FALSE;
-  *priority = (digit > value.text ? -1 : 1) * g_ascii_digit_value (*digit);
-  return TRUE;
-}
-
-static gboolean
 read_member (HeadwayEvent *self, HwJson name, HwJson value, GError **error)
 {
   if (hw_json_is (&name, "\"v\"") || hw_json_is (&name, "\"id\"") || hw_json_is (&name, "\"seq\""))
@@ -132,7 +122,7 @@ read_member (HeadwayEvent *self, HwJson name, HwJson value, GError **error)
   if (hw_json_is (&name, "\"timeZone\""))
     return read_text (&self->time_zone, name, value, error);
   if (hw_json_is (&name, "\"priority\""))
-    return parse_priority (value, &self->priority) ||
+    return hw_json_get_int (&value, HW_JOB_PRIORITY_MAX, &self->priority) ||
            hw_failure_refuse (
              error, HEADWAY_ERROR_INVALID_OPTION,
              _ ("the member \"priority\" is %.*s; expected a whole number from -9 to 9"),
@@ -160,7 +150,7 @@ read_priority (const char *meta)
 
   if (meta != NULL && strstr (meta, "jobPriority") != NULL &&
       hw_json_text_get_member (meta, "jobPriority", &value))
-    parse_priority (value, &priority);
+    hw_json_get_int (&value, HW_JOB_PRIORITY_MAX, &priority);
   return priority;
 }
 

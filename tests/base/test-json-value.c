@@ -265,10 +265,59 @@ test_uint_refuses_beyond_the_maximum (void)
 }
 
 static void
+test_whole_numbers_in_any_notation (void)
+{
+  static const struct
+  {
+    const char *text;
+    guint64 value;
+  } cases[] = {
+    { "2.0", 2 },
+    { "1.000", 1 },
+    { "0.0", 0 },
+    { "0e99999999999999999999", 0 },
+    { "0.0e-3", 0 },
+    { "2e3", 2000 },
+    { "1.25E+2", 125 },
+    { "1.2500e3", 1250 },
+    { "0.02e2", 2 },
+    { "200.0e-2", 2 },
+    { "9007199254740993.0", 9007199254740993 },
+    { "1.8446744073709551615e19", G_MAXUINT64 },
+  };
+  HwJson negative = parse ("-9.0");
+  guint64 value = 7;
+  int integer = 0;
+
+  for (gsize i = 0; i < G_N_ELEMENTS (cases); i++)
+    {
+      g_assert_true (read_uint (cases[i].text, G_MAXUINT64, &value));
+      g_assert_cmpuint (value, ==, cases[i].value);
+    }
+  g_assert_false (hw_json_get_int (&negative, 8, &integer));
+  g_assert_true (hw_json_get_int (&negative, 9, &integer));
+  g_assert_cmpint (integer, ==, -9);
+}
+
+static void
 test_uint_refuses_other_forms (void)
 {
-  static const char *const texts[] = { "-0",    "-1",   "1.0",  "1e3", "0.0",
-                                       "\"1\"", "true", "null", "[]",  "[1]" };
+  static const char *const texts[] = { "-0",
+                                       "-1",
+                                       "-1.0",
+                                       "1.5",
+                                       "1.25e1",
+                                       "25e-1",
+                                       "20.5e-1",
+                                       "1e20",
+                                       "1.00000000000000001",
+                                       "1e-99999999999999999999",
+                                       "1e99999999999999999999",
+                                       "\"1\"",
+                                       "true",
+                                       "null",
+                                       "[]",
+                                       "[1]" };
   guint64 value = 7;
 
   for (gsize i = 0; i < G_N_ELEMENTS (texts); i++)
@@ -420,5 +469,6 @@ main (int argc, char **argv)
   g_test_add_func ("/json/append/escapes", test_append_escapes);
   g_test_add_func ("/json/append/and-decode-are-inverse", test_append_and_decode_are_inverse);
 
+  g_test_add_func ("/json/uint/takes-any-notation", test_whole_numbers_in_any_notation);
   return g_test_run ();
 }

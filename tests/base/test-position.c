@@ -22,6 +22,8 @@ test_an_id_of_an_epoch (void)
   const char *epoch;
   guint64 id;
 
+  g_assert_true (hw_position_parse ("16.0@Az09_-xy", &id, &epoch));
+  g_assert_cmpuint (id, ==, 16);
   g_assert_true (hw_position_parse ("17@Az09_-xy", &id, &epoch));
   g_assert_cmpuint (id, ==, 17);
   g_assert_cmpstr (epoch, ==, "Az09_-xy");

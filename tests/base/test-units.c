@@ -19,6 +19,9 @@ test_accepts_usual_forms (void)
 {
   static const Case cases[] = {
     { "20", HW_UNIT_COUNT, 20 },
+    { "20.0", HW_UNIT_COUNT, 20 },
+    { "1e+06", HW_UNIT_BYTES, 1000000 },
+    { "90.00", HW_UNIT_SECONDS, 90 },
     { "18446744073709551615", HW_UNIT_BYTES, G_MAXUINT64 },
     { "1G", HW_UNIT_BYTES, 1073741824 },
     { " 512 MiB ", HW_UNIT_BYTES, 536870912 },
@@ -59,6 +62,7 @@ test_refuses_ambiguous_forms (void)
     { "1M", HW_UNIT_SECONDS },     { "1d30", HW_UNIT_SECONDS },
     { "250ms", HW_UNIT_SECONDS },  { "1.000", HW_UNIT_MILLISECONDS },
     { "1month", HW_UNIT_SECONDS }, { "999999999d", HW_UNIT_SECONDS },
+    { "2.5", HW_UNIT_COUNT },      { "1.000", HW_UNIT_COUNT },
   };
 
   for (gsize i = 0; i < G_N_ELEMENTS (cases); i++)

@@ -280,7 +280,9 @@ class ConditionTest(GroupCase):
     PRESENT = {"If-Match": "*"}
 
     def refuse(self, method, path, body, headers):
-        self.assertEqual(self.ask(method, path, body, 412, **headers)["code"], "precondition_failed")
+        self.assertEqual(
+            self.ask(method, path, body, 412, **headers)["code"], "precondition_failed"
+        )
 
     def test_a_put_can_demand_that_its_target_is_absent_or_present(self):
         for path, body, created, kept in (
