@@ -32,6 +32,16 @@ read_string (const char *body)
 }
 
 static GVariant *
+read_version (const char *body)
+{
+  HwJson server;
+
+  if (!hw_json_text_get_member (body, "server", &server))
+    return NULL;
+  return g_variant_ref_sink (g_variant_new ("(@s)", hw_answer_get_text (server, "version")));
+}
+
+static GVariant *
 read_count (const char *body)
 {
   return g_variant_ref_sink (
@@ -111,6 +121,7 @@ static const Method methods[] = {
     { "who", "verb", "bus", "topic" },
     read_explanation },
   { "HttpTokenFile", "()", "v", "GET", "/token", { NULL }, read_string },
+  { "Version", "()", "v", "GET", "/capabilities", { NULL }, read_version },
 };
 
 static GVariant *
@@ -218,8 +229,8 @@ create_manager_call (const char *name, GVariant *parameters)
  *
  * Calls an administrative method of `org.headway.Headway1.Manager`, with the same arguments and
  * results over D-Bus and HTTP: `CreateToken`, `RenewToken`, `RevokeToken`, `ListTokens`,
- * `CreateTicket`, `OpenPage`, `Explain` or, since 0.3, `CountScheduled`. `HttpTokenFile` takes no
- * arguments and returns that property as `(s)`.
+ * `CreateTicket`, `OpenPage`, `Explain` or, since 0.3, `CountScheduled`. `HttpTokenFile` and, since
+ * 0.11, `Version` take no arguments and return that property as `(s)`.
  *
  * Returns: (transfer full): a tuple with the results
  *

@@ -290,17 +290,14 @@ class Nice(CallerCase):
 
 @long
 @can_be_nicer
-@needs("release:0.4.0", "release:0.5.0", "prlimit", "setpriv")
-class Release05(CallerCase):
-    version, limit_beside_a_small_batch = "0.5.0", 3
-    signal_after_ctrl_c = "TERM"
-
+@needs("release:0.10.0", "prlimit", "setpriv")
+class PreviousRelease(CallerCase):
     def run_old(self, *arguments):
         """Runs the command of the release with the nice value 19, which it cannot lower."""
         script = f"""build=$1; shift; export LD_LIBRARY_PATH=$build/src/lib
                      {UNPRIVILEGED} nice -n 39 "$build/src/cli/headway" run "$@"
                   """
-        return self.shell(script, build_release(self.version) / "build", *arguments)
+        return self.shell(script, build_release("0.10.0") / "build", *arguments)
 
     def test_its_worker_runs_new_commands(self):
         self.run_old("--queue=batch", "-j3", *HOLD, "old")
@@ -310,46 +307,16 @@ class Release05(CallerCase):
         waiter = self.start("run", "--queue=batch", "--wait", *TRAP)
         self.await_starts(2)
         waiter.process.send_signal(signal.SIGINT)
-        self.assertEqual(self.await_starts(3), ["old", "up", self.signal_after_ctrl_c])
+        self.assertEqual(self.await_starts(3), ["old", "up", "INT"])
         self.detach(*HOLD)
         self.detach("-j1", "true")
-        self.assertEqual(self.limit(), self.limit_beside_a_small_batch)
+        self.assertEqual(self.limit(), 3)
 
     def test_a_new_worker_runs_its_commands(self):
         self.headway("run", "--wait", "echo", "new")
         self.queue("--in=1h", "true")
         self.assertEqual(self.run_old("--wait", "--again=1"), "new\n")
-        if self.version != "0.4.0":
-            self.assertEqual(self.run_old("--wait", "--after=1", "echo", "old"), "old\n")
-
-
-class Release04(Release05):
-    version, limit_beside_a_small_batch = "0.4.0", 1
-
-
-@needs("release:0.6.0")
-class Release06(Release05):
-    version, signal_after_ctrl_c = "0.6.0", "INT"
-
-
-@needs("release:0.7.0")
-class Release07(Release06):
-    version = "0.7.0"
-
-
-@needs("release:0.8.0")
-class Release08(Release07):
-    version = "0.8.0"
-
-
-@needs("release:0.9.0")
-class Release09(Release08):
-    version = "0.9.0"
-
-
-@needs("release:0.10.0")
-class Release010(Release09):
-    version = "0.10.0"
+        self.assertEqual(self.run_old("--wait", "--after=1", "echo", "old"), "old\n")
 
 
 if __name__ == "__main__":

@@ -19,7 +19,6 @@ import subprocess
 import time
 
 from cli_case import PATIENCE, main
-from releases import build_release
 from run_case import HOLD, RECORD, RunCase
 from support import long, needs
 
@@ -417,31 +416,6 @@ class Long(RunCase):
                 last = self.queue(f"--after={last}", "true")
             self.headway("retry", head)
             self.headway("wait", last, status=status)
-
-    @needs("release:0.4.0")
-    def test_a_worker_of_the_last_release_gets_nothing_that_it_cannot_honour(self):
-        old = build_release("0.4.0") / "build"
-        subprocess.run(
-            [old / "src/cli/headway", "run", *HOLD, "old"],
-            env={**self.env, "LD_LIBRARY_PATH": str(old / "src/lib")},
-            capture_output=True,
-            check=True,
-        )
-        self.await_starts(1)
-        for options in (
-            ["--stdin"],
-            ["--in=1s"],
-            ["--after=1"],
-            ["--each", "--halt"],
-            ["--each", "echo", "{#}"],
-        ):
-            self.headway("run", "--queue=run", *options, "true", stdin=b"a\n", status=1)
-            self.assertIn("older version", self.errors)
-        number = self.queue("echo", "new")
-        self.let_go()
-        self.assertEqual(self.headway("output", number, "--follow"), b"new\n")
-        self.wait(lambda: not self.workers())
-        self.assertEqual(self.headway("run", "--wait", "--stdin", "cat", stdin=b"in"), b"in")
 
     def test_a_command_ends_while_old_records_are_being_removed(self):
         self.headway("run", "--wait", "true")

@@ -426,7 +426,9 @@ class Files(RunCase):
                 for change in (
                     {"row": 1},
                     {"row": 1 << 59},
-                    {"record": f"./{meta['record']}"},
+                    {"entry": f"./{meta['entry']}"},
+                    {"record": f"./{meta['entry']}"},
+                    {"entry": 1},
                     {"record": 1},
                 )
             ),

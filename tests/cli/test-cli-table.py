@@ -15,12 +15,9 @@ import subprocess
 import sys
 import termios
 import time
-import unittest.mock
 
 from cli_case import PATIENCE, main
-from releases import build_release
 from run_case import HOLD, RunCase
-from support import long, needs
 
 WORK = "--until-empty", "--attempts=1", "--", "sh", "-c"
 
@@ -327,27 +324,6 @@ class ManyBuses(TableCase):
             [("q05", 1, "h"), ("q05", 2, "g"), ("q05", 2, "h")],
         )
         self.assertEqual([job["group"] for job in self.jobs("q05", "--last=1")], ["h"])
-
-
-@needs("release:0.4.0")
-class OlderDaemon(TableCase):
-    """Building it takes a minute."""
-
-    def setUp(self):
-        self.enterContext(
-            unittest.mock.patch(
-                "cli_case.HEADWAYD", str(build_release("0.4.0") / "build/src/daemon/headwayd")
-            )
-        )
-        super().setUp()
-
-    @long
-    def test_the_newest_jobs_are_found_without_its_help(self):
-        self.headway("group", "create", "q", "g")
-        self.publish("q", *({"topic": "t", "data": number} for number in range(8)))
-        self.headway("work", "q", "g", *WORK, "false", status=1)
-        self.assertEqual([row[0] for row in self.table("q", rows=14)[1:5]], ["5", "6", "7", "8"])
-        self.assertEqual([job["id"] for job in self.jobs("q", "--last=2")], [7, 8])
 
 
 if __name__ == "__main__":

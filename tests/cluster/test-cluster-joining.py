@@ -9,7 +9,7 @@ from cluster_harness import ClusterCase, Machine, main, wait_until
 
 import headway
 
-RELEASED_QUEUE = {"storage": "durable", "whenFull": "refuse", "keepBytes": 128 << 20}
+DURABLE_QUEUE = {"storage": "durable", "whenFull": "refuse", "keepBytes": 128 << 20}
 
 
 def storage(machine, bus="jobs"):
@@ -90,13 +90,13 @@ class JoiningTest(ClusterCase):
         # The list of groups would have come only from the next leader.
         self.assertEqual(other.call("GET")["leader"], "a")
 
-    def test_a_released_client_joins_a_bus_that_exists(self):
+    def test_a_request_for_a_durable_bus_joins_a_bus_that_exists(self):
         a, b = self.preferring("a"), self.preferring("b")
         a.call("PUT", "", {"whenFull": "refuse", "keepBytes": 512 << 20}, 201)
         for status in 201, 409:
-            self.assertEqual(b.ask("PUT", "", RELEASED_QUEUE)[0], status)
+            self.assertEqual(b.ask("PUT", "", DURABLE_QUEUE)[0], status)
         self.assertEqual(b.call("PUT", "", {"storage": "durable"})["storage"], "cluster")
-        b.request("PUT", "/bus/own", RELEASED_QUEUE)
+        b.request("PUT", "/bus/own", DURABLE_QUEUE)
         self.assertEqual((storage(b, "own"), b.shell("headway pub own t 1")), ("durable", "1\n"))
         b.shell("headway set jobs --storage=durable")
         self.assertEqual(storage(b), "durable")
@@ -121,8 +121,6 @@ class JoiningTest(ClusterCase):
     def test_create_moves_no_bus_out_of_the_cluster(self):
         a, b = self.preferring("a").join(whenFull="refuse"), self.preferring("b")
         b.shell("headway create jobs --storage=durable --keep-bytes=8M --if-missing")
-        # A released command sends this for `create --queue --if-missing`.
-        b.call("PATCH", "", {"storage": "durable", "whenFull": "refuse"})
         self.assertEqual(
             (storage(a), storage(b), b.call("GET")["keepBytes"]), ("cluster", "cluster", 8 << 20)
         )

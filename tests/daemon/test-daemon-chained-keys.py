@@ -10,26 +10,22 @@ import signal
 
 from chain_case import call, send, send_all, stored
 from daemon_harness import NO_RATES, Case, GLib, ask, main, wait_until
-from releases import running_release
-from support import IS_LONG, long, needs
+from support import IS_LONG, long
 
 PUBLISHED, DUPLICATE, REFUSED = "published", "duplicate", "key_reused"
 
 
 class ChainCase(Case):
-    def begin(self, release=None, settings="", **arguments):
-        with running_release(release) if release else contextlib.nullcontext():
-            self.daemon = self.run_daemon(
-                f"--config={self.config(NO_RATES + settings)}", **arguments
-            )
+    def begin(self, settings="", **arguments):
+        self.daemon = self.run_daemon(f"--config={self.config(NO_RATES + settings)}", **arguments)
 
     def create(self, storage="durable", **arguments):
         self.begin(**arguments)
         self.assertNotIn("code", call(self.daemon, "PUT", "", {"storage": storage}))
 
-    def restart(self, number=signal.SIGKILL, release=None):
+    def restart(self, number=signal.SIGKILL):
         self.daemon.stop(number)
-        self.begin(release)
+        self.begin()
 
     def check(self, numbers, *outcomes):
         """The last outcome stands for all further ones."""
@@ -151,7 +147,8 @@ class Chains(ChainCase):
 
 
 class Crashes(ChainCase):
-    def run_through_crashes(self, releases):
+    @long(also_small=True)
+    def test_retries_and_late_copies(self):
         """Each publisher repeats the request that a crash has left without an answer."""
 
         def publish(prefix):
@@ -162,8 +159,8 @@ class Crashes(ChainCase):
                     counts[prefix], outcomes = counts[prefix] + 1, (PUBLISHED,)
 
         counts = dict.fromkeys("abc", 0)
-        self.create(release=releases[0])
-        for number, release in enumerate(releases + [None] * (36 if IS_LONG else 0)):
+        self.create()
+        for number in range(40 if IS_LONG else 4):
             goal = min(counts.values()) + 3 + number
             with concurrent.futures.ThreadPoolExecutor(len(counts)) as pool:
                 runs = [pool.submit(publish, prefix) for prefix in counts]
@@ -173,38 +170,14 @@ class Crashes(ChainCase):
                     self.daemon.stop(signal.SIGKILL)
             for run in runs:
                 run.result()
-            self.begin(release)
-            # An old release would publish a late copy again.
-            for prefix, count in counts.items() if release is None else ():
+            self.begin()
+            for prefix, count in counts.items():
                 late = send_all(self.daemon, [0, *range(count - 3, count)], prefix)
-                # An old release has kept the first key.
-                self.assertEqual(late[0], DUPLICATE if releases[0] else REFUSED)
+                self.assertEqual(late[0], REFUSED)
                 self.assertLessEqual(set(late), {DUPLICATE, REFUSED})
         for prefix, count in counts.items():
             self.assertIn(send(self.daemon, count, prefix), (PUBLISHED, DUPLICATE))
             self.assertEqual(stored(self.daemon, prefix), [*range(count + 1)])
-
-    @long(also_small=True)
-    def test_retries_and_late_copies(self):
-        self.run_through_crashes([None] * 4)
-
-    @long
-    @needs("release:0.9.0")
-    def test_retries_and_late_copies_across_an_upgrade(self):
-        self.run_through_crashes(["0.9.0", "0.9.0", None, None])
-
-    @long
-    @needs("release:0.9.0")
-    def test_late_copies_after_an_upgrade(self):
-        self.create(release="0.9.0")
-        self.check(range(3), PUBLISHED)
-        self.restart()
-        self.check([2, 3, 4], DUPLICATE, PUBLISHED)
-        for _ in range(2):
-            # The predecessor of key 2 is known, because the old release has kept it.
-            self.check(range(5), DUPLICATE, DUPLICATE, REFUSED, REFUSED, DUPLICATE)
-            self.restart()
-        self.assertEqual(stored(self.daemon), [*range(5)])
 
 
 if __name__ == "__main__":

@@ -649,12 +649,11 @@ class FilesTest(StorageCase):
         self.assertEqual(describe("b", "name", "topics", "types", "from", "by", "ordered", "attempts", "retryMs"),
                          [["g", ["job.*"], ["message"], "oldest", "topic", False, 4, 5],
                           ["o", ["job.*"], [], "now", "principal", True, 8, 1000]])
-        self.call("POST", "/groups/g/ack", {"receipts": ["r81703694-4-bebd7f8d"]}, 204)
         jobs = self.call("POST", "/groups/g/take", {"max": 9})["jobs"]
         self.assertEqual([(job["event"]["data"], job["attempt"]) for job in jobs], [(3, 2), (5, 1)])
         self.assertEqual([(job["event"]["data"], job["reason"]) for job in self.call("GET", "/groups/g/failed")["jobs"]],
                          [(2, 'broken "é"')])
-        self.assertEqual(describe("b", "done"), [[2], [0]])
+        self.assertEqual(describe("b", "done", "inFlight"), [[1, 3], [0, 0]])
         self.assertEqual([(each["key"], each["event"]["data"]) for each in self.call("GET", "/scheduled")["events"]], [("k", "far")])
         self.assertEqual(self.replay(), [1, 2, 3, 4, 5, 6])
         self.assertNotIn("WARNING", self.daemon.errors())

@@ -449,14 +449,9 @@ test_receipt_cannot_be_made_up (void)
       TestJob forged = result.jobs[0];
       char *changed = forged.receipt + (at - result.jobs[0].receipt);
 
-      if (*at == '-')
+      if (!g_ascii_isxdigit (*at))
         continue;
-      if (*at == 'j')
-        *changed = 'r';
-      else if (*at == '2')
-        *changed = '1';
-      else
-        *changed = '2';
+      *changed = *at == '2' ? '1' : '2';
       test_ack (&m, G, &forged);
     }
   g_assert_cmpuint (test_count (&m, G).done, ==, 0);
@@ -814,7 +809,7 @@ static void
 test_options (void)
 {
   const char *const topics[] = { "a", "b", NULL };
-  const char *const bad[] = { "r1-2", NULL };
+  const char *const bad[] = { "j1-2", NULL };
   g_autofree char *long_name = g_strnfill (HW_GROUP_NAME_MAX + 1, 'g');
   g_auto (TestMachine) m = { 0 };
   HwGroupOptions stored;

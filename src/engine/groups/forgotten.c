@@ -42,9 +42,9 @@ typedef struct
 static gboolean
 parse_earlier_receipt (const HwGroup *self, const char *text, HwReceipt *receipt)
 {
-  return hw_receipt_parse (receipt, text) && receipt->is_signed &&
+  return hw_receipt_parse (receipt, text) &&
          !hw_jobs_have_issued (self->jobs, (guint32) receipt->token) &&
-         receipt->proof == hw_receipt_sign (self->key, receipt->id, receipt->token);
+         receipt->signature == hw_receipt_sign (self->key, receipt->id, receipt->token);
 }
 
 static gboolean

@@ -46,7 +46,7 @@ write_number (char *text, char separator, guint64 number)
 void
 hw_receipt_write (const HwReceipt *self, char text[HW_RECEIPT_SIZE])
 {
-  text = write_number (text, 'j', self->proof);
+  text = write_number (text, 'j', self->signature);
   text = write_number (text, '-', self->id);
   *write_number (text, '-', self->token) = '\0';
 }
@@ -71,10 +71,8 @@ read_number (const char **text, char separator, guint64 *number)
 gboolean
 hw_receipt_parse (HwReceipt *self, const char *text)
 {
-  self->is_signed = *text == 'j';
-  return read_number (&text, self->is_signed ? 'j' : 'r', &self->proof) &&
-         read_number (&text, '-', &self->id) && read_number (&text, '-', &self->token) &&
-         *text == '\0';
+  return read_number (&text, 'j', &self->signature) && read_number (&text, '-', &self->id) &&
+         read_number (&text, '-', &self->token) && *text == '\0';
 }
 
 gboolean

@@ -1,24 +1,19 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* A receipt names one attempt at a job. A late acknowledgment counts, so the receipts of earlier
- * attempts stay valid, and a group cannot remember them all. It signs them instead:
- *
- *   jSIGNATURE-ID-TOKEN   in hexadecimal
- *   rNONCE-ID-TOKEN       the unsigned form of version 0.2
- */
+ * attempts stay valid, and a group cannot remember them all. It signs them instead. A receipt is
+ * jSIGNATURE-ID-TOKEN, in hexadecimal. */
 #pragma once
 
 #include "base/operations.h"
 
 typedef struct
 {
-  gboolean is_signed;
-  guint64 proof; /* the signature or the nonce */
+  guint64 signature;
   guint64 id;
   guint64 token;
 } HwReceipt;
 
 guint64 hw_receipt_sign (const guint64 key[2], guint64 id, guint64 token);
-/* Precondition: it is signed. */
 void hw_receipt_write (const HwReceipt *self, char text[HW_RECEIPT_SIZE]);
 gboolean hw_receipt_parse (HwReceipt *self, const char *text);
 /* FALSE with INVALID_OPTION if one of @receipts is malformed. */

@@ -243,8 +243,7 @@ check_value (const char *name, const char *json, guint max_bytes, GError **error
  * @error: return location for an error
  *
  * Sets what [method@Headway.Client.list_jobs] shows as the progress of this job. It never blocks,
- * and can be called often: the latest value is sent once a second. A headwayd before 0.3 ignores
- * it.
+ * and can be called often: the latest value is sent once a second.
  *
  * Returns: `FALSE` if @progress is too long or not JSON
  *
@@ -331,8 +330,7 @@ headway_job_ack (HeadwayJob *self)
  * @result: the text of any JSON value, with at most 64 KiB
  * @error: return location for an error
  *
- * Like [method@Headway.Job.ack], but headwayd keeps @result for those who list or await the job. A
- * headwayd before 0.3 gets only the acknowledgment.
+ * Like [method@Headway.Job.ack], but headwayd keeps @result for those who list or await the job.
  *
  * Returns: `FALSE` if @result is too long or not JSON; the job is then not settled
  *
@@ -418,9 +416,6 @@ headway_job_release (HeadwayJob *self)
  *
  * Returns the job to its group for later, without counting this attempt. It is meant for a job
  * that cannot run yet, such as one that has met the rate limit of a remote service.
- *
- * A headwayd before 0.5 refuses this. The worker then keeps the job for that time and releases it
- * afterwards, or as soon as the worker ends.
  *
  * Since: 0.5
  */

@@ -17,9 +17,7 @@
 
 #define COMMAND_TYPE   "(aayaayayuub)"
 #define COMMAND_FORMAT "(^aay^aay^ayuub)"
-/* The key in `_meta` that replaces "record" if version 0.4 must not run the job; see record.h. */
-#define NEW_KEY       "entry"
-#define ROWS_PER_READ 1024
+#define ROWS_PER_READ  1024
 
 G_STATIC_ASSERT (sizeof (HwRunRow) == 32);
 
@@ -148,7 +146,8 @@ set_damaged (const char *record, GError **error)
 static gboolean
 write_terms (const char *record, const HwRunCommand *command, GError **error)
 {
-  gboolean is_needed = command->takes_item || hw_run_command_find_new_option (command) != NULL;
+  gboolean is_needed = command->takes_item || command->has_input || command->has_numbers ||
+                       command->halts || command->at_us != 0 || command->n_after > 0;
   g_autoptr (GVariant) terms = g_variant_ref_sink (g_variant_new_parsed (
     "{'place': <(%t, %t, %t)>, 'input': <%b>, 'numbers': <%b>, 'halt': <%b>, 'keep-order': <%b>, "
     "'cap': <%u>, 'priority': <%i>, 'at': <%x>, 'after': <%@at>, 'merge': <%b>, "
@@ -281,16 +280,12 @@ hw_run_job_free (HwRunJob *self)
 }
 
 char *
-hw_run_record_dup_meta (const char *record,
-                        guint64 index,
-                        const HwRunCommand *command,
-                        gboolean is_cut)
+hw_run_record_dup_meta (const char *record, guint64 index, const HwRunCommand *command)
 {
   GString *meta = g_string_new (NULL);
 
-  g_string_printf (meta, "{\"%s\":\"%s\",\"row\":%s",
-                   is_cut || hw_run_command_find_new_option (command) != NULL ? NEW_KEY : "record",
-                   strrchr (record, '/') + 1, HW_CLI_NUMBER (index));
+  g_string_printf (meta, "{\"entry\":\"%s\",\"row\":%s", strrchr (record, '/') + 1,
+                   HW_CLI_NUMBER (index));
   if (command->at_us != 0)
     g_string_append_printf (meta, ",\"at\":%s", HW_CLI_NUMBER ((guint64) command->at_us / 1000));
   for (gsize i = 0; i < command->n_after; i++)
@@ -346,9 +341,10 @@ is_publishing (const char *record)
 HwRunJob *
 hw_run_job_load_event (const char *parent, guint64 id, const char *meta, GError **error)
 {
+  /* Stored events can name their record under either key. */
   g_autofree char *old = meta != NULL ? hw_json_text_dup_string (meta, "record") : NULL;
   g_autofree char *reference =
-    old != NULL || meta == NULL ? g_steal_pointer (&old) : hw_json_text_dup_string (meta, NEW_KEY);
+    old != NULL || meta == NULL ? g_steal_pointer (&old) : hw_json_text_dup_string (meta, "entry");
   g_autofree char *record = g_build_filename (parent, reference, NULL);
   guint64 index = meta != NULL ? hw_json_text_get_uint64 (meta, "row") : 0;
   g_autoptr (HwRunJob) self = NULL;

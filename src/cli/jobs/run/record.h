@@ -4,7 +4,7 @@
  * its id. So nothing that others can publish is ever executed.
  *
  *   command   an HwRunCommand, as a GVariant
- *   terms     the further options of the command, as an a{sv}; version 0.4 does not write it
+ *   terms     the further options of the command, as an a{sv}; old records lack it
  *   input     the standard input of the command, with --stdin
  *   jobs      an HwRunRow for each job, in the order of their items
  *   items     the items of a batch, one after the other
@@ -15,10 +15,9 @@
  *   sigint    the caller has cancelled its jobs because of Ctrl-C
  *   unread    the batch has ended before all of its input was queued
  *
- * Numbers are in the byte order of the machine. Version 0.4 uses these files too, so it must not
- * run a job whose terms it would ignore. The event of such a job names its record under another
- * key, and that version fails it. Any other change needs a new version in queue.c. No file
- * stays open, because a worker may have hundreds of jobs. Errors are of G_FILE_ERROR. */
+ * Numbers are in the byte order of the machine. The previous release uses these files too, so a
+ * change that it cannot ignore needs a new version in queue.c. No file stays open, because a worker
+ * may have hundreds of jobs. Errors are of G_FILE_ERROR. */
 #pragma once
 
 #include "cli/jobs/run/command.h"
@@ -167,11 +166,8 @@ void hw_run_job_free (HwRunJob *self);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwRunJob, hw_run_job_free)
 
 /* Returns: (transfer full): the `_meta` of the event for a row. It also has the `at` and `after` of
- * @command, for lists of jobs. @is_cut: the row has no item. */
-char *hw_run_record_dup_meta (const char *record,
-                              guint64 index,
-                              const HwRunCommand *command,
-                              gboolean is_cut);
+ * @command, for lists of jobs. */
+char *hw_run_record_dup_meta (const char *record, guint64 index, const HwRunCommand *command);
 
 gboolean hw_run_job_reload (HwRunJob *self, GError **error);
 /* Writes the mark to the row. Only the state HW_RUN_STARTED is synced, because losing it in a power

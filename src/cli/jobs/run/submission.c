@@ -189,8 +189,7 @@ static void
 pack (HwRunSubmission *self, Parcel *parcel, guint64 index, HwRunRow row, const char *line)
 {
   const HwRunCommand *command = self->command;
-  g_autofree char *meta = hw_run_record_dup_meta (self->record, index, command,
-                                                  command->takes_item && row.item_length == 0);
+  g_autofree char *meta = hw_run_record_dup_meta (self->record, index, command);
   g_autoptr (GString) data = g_string_new (NULL);
   HeadwayEvent *event;
 
