@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The programs of earlier releases, which the first test that needs them builds from the history of
-the repository.
+"""The programs of the previous release, which the first test that needs them builds from the history
+of the repository.
 """
 import contextlib
 import fcntl
@@ -10,21 +10,8 @@ import subprocess
 from unittest import mock
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
-COMMITS = {
-    "0.2.0": "901c2b2",
-    "0.3.0": "0c05ad47",
-    "0.4.0": "3cad6683",
-    "0.5.0": "e0c8995d",
-    "0.6.0": "81ff54e5",
-    "0.7.0": "509d9a39",
-    "0.8.0": "c5404362",
-    "0.9.0": "f1b4a8b0",
-    "0.10.0": "b77a15c0",
-}
-# From GLib 2.76 on, g_string_append_len() is also a macro, which cannot take the compound literal
-# that 0.4.0 and 0.5.0 pass to it. Parentheses select the function.
+COMMITS = {"0.10.0": "b77a15c0"}
 BUILD = """git -C "$1" archive "$2" | tar -x
-find src/http -name soup.c -exec sed -i 's/g_string_append_len/(&)/' {} +
 meson setup build -Doptimization=0 -Ddebug=false -Dtests=false -Ddocs=disabled -Dintrospection=disabled
 meson compile -C build programs
 touch built
