@@ -1,10 +1,15 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """The messages for common mistakes name the cause and the remedy."""
+import http.server
+import json
 import pathlib
 import subprocess
+import sys
+import threading
 
 from cli_case import HEADWAYD, PATIENCE, Case, main
+from program import Program
 from support import needs
 
 NAME = "org.headway.Headway1"
@@ -106,6 +111,88 @@ class Remedies(Case):
         self.assertIn(SPACE, said)
         said = self.run_headway("token", "create", "t", "publish", "b", "one\u00a0two")[1]
         self.assertIn("no-break space", said)
+
+
+# A headwayd that has a version, but no method.
+SERVICE = """
+import sys
+from gi.repository import Gio, GLib
+name, version = sys.argv[1:]
+xml = f'<node><interface name="{name}.Manager"><property name="Version" type="s" access="read"/></interface></node>'
+bus = Gio.bus_get_sync(Gio.BusType.SESSION)
+interface = Gio.DBusNodeInfo.new_for_xml(xml).interfaces[0]
+bus.register_object("/org/headway/Headway1", interface, print, lambda *_: GLib.Variant("s", version), None)
+Gio.bus_own_name_on_connection(bus, name, 0, lambda *_: print("ready", flush=True), None)
+GLib.MainLoop().run()
+"""
+
+
+class OlderDaemon(Case):
+    def current_version(self) -> str:
+        return self.run_headway("--version")[0].split()[1]
+
+    def assert_advice(self, said: str, version: str | None) -> None:
+        advice = [line for line in said.splitlines() if "older than this command" in line]
+        self.assertEqual([line.split()[2] for line in advice], [version] if version else [], said)
+
+    @needs("module:gi")
+    def test_an_unknown_method(self) -> None:
+        self.stop_daemon()
+        # As text, 0.9.0 sorts after 0.11.0.
+        for version, named in ("0.9.0", "0.9.0"), (self.current_version(), None):
+            service = Program([sys.executable, "-c", SERVICE, NAME, version], self.env)
+            self.programs.append(service)
+            service.wait_lines(1)
+            said = self.run_headway("token", "list", status=1)[1]
+            self.assertIn("No such method", said)
+            self.assert_advice(said, named)
+            service.stop()
+
+    def ask_over_http(self, version: str, status: int, answer: object) -> tuple[str, list[str]]:
+        """Returns the messages of a command that gets this answer, and the paths of its requests."""
+        paths = []
+
+        class Handler(http.server.BaseHTTPRequestHandler):
+            def do_GET(self) -> None:
+                paths.append(self.path)
+                is_version = self.path == "/capabilities"
+                body = json.dumps({"server": {"version": version}} if is_version else answer)
+                self.send_response_only(200 if is_version else status)
+                self.send_header("Content-Length", str(len(body)))
+                self.end_headers()
+                self.wfile.write(body.encode())
+
+        with http.server.HTTPServer(("127.0.0.1", 0), Handler) as server:
+            threading.Thread(target=server.serve_forever, args=[0.01]).start()
+            try:
+                address = f"--http=http://127.0.0.1:{server.server_port}"
+                return (
+                    self.run_headway(address, "token", "list", status=int(status != 200))[1],
+                    paths,
+                )
+            finally:
+                server.shutdown()
+
+    def test_an_unknown_route_or_option(self) -> None:
+        for status, code, text in (
+            (404, "not_found", "no such path"),
+            (405, "method_not_allowed", "method GET is not allowed for this path"),
+            (400, "invalid_option", 'unknown parameter "x"; valid parameters for this path: none'),
+        ):
+            for version, named in (
+                ("0.10.0", "0.10.0"),
+                (self.current_version(), None),
+                ("99.0.0", None),
+            ):
+                said, _ = self.ask_over_http(version, status, {"code": code, "error": text})
+                self.assertIn(text, said)
+                self.assert_advice(said, named)
+
+    def test_no_other_outcome_costs_a_request(self) -> None:
+        for status, answer in (200, []), (400, {"code": "invalid_option", "error": "too large"}):
+            said, paths = self.ask_over_http("0.10.0", status, answer)
+            self.assertEqual(paths, ["/tokens"])
+            self.assert_advice(said, None)
 
 
 if __name__ == "__main__":
