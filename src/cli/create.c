@@ -89,15 +89,15 @@ apply (HwCli *cli, const Options *options, const char *name, GVariant *wanted, G
   g_autoptr (GError) failure = NULL;
 
   if (options->is_change)
-    return hw_cli_put_bus (client, name, wanted, TRUE, error);
-  if (hw_cli_put_bus (client, name, wanted, FALSE, &failure))
+    return headway_client_set_storage (client, name, wanted, NULL, error);
+  if (headway_client_create_bus (client, name, wanted, NULL, &failure))
     return TRUE;
   if (options->if_missing && g_error_matches (failure, HEADWAY_ERROR, HEADWAY_ERROR_BUS_EXISTS))
     {
       g_autoptr (GVariant) changes = collect_options (options, TRUE, NULL);
 
       return g_variant_n_children (changes) == 0 ||
-             hw_cli_put_bus (client, name, changes, TRUE, error);
+             headway_client_set_storage (client, name, changes, NULL, error);
     }
   g_propagate_error (error, g_steal_pointer (&failure));
   return FALSE;

@@ -633,7 +633,6 @@ add_title (GPtrArray *lines, JsonObject *totals, guint width)
   hw_cli_top_view_add_note (lines, title, width);
 }
 
-/* An older headwayd does not report its memory. */
 static void
 add_memory (GPtrArray *lines, JsonObject *totals, guint width)
 {

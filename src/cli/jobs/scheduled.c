@@ -127,7 +127,7 @@ compare_entries (gconstpointer a, gconstpointer b)
   return (first_us > second_us) - (first_us < second_us);
 }
 
-/* Errors are ignored, because a headwayd before 0.3 has no such list. */
+/* Errors are ignored, because this only decides whether a hint is shown. */
 static gboolean
 has_refused (HeadwayClient *client, const char *bus)
 {

@@ -330,11 +330,11 @@ create_bus (
     {
       if (!check_owner (client, error) || !make_folder (root, draft, error))
         return FALSE;
-      if (!hw_cli_put_bus (client, name,
-                           g_variant_new_parsed ("{'storage': <'local'>, 'when-full': "
-                                                 "<'refuse'>, 'keep-bytes': <%t>}",
-                                                 KEEP_BYTES),
-                           FALSE, &cause))
+      if (!headway_client_create_bus (client, name,
+                                      g_variant_new_parsed ("{'storage': <'local'>, 'when-full': "
+                                                            "<'refuse'>, 'keep-bytes': <%t>}",
+                                                            KEEP_BYTES),
+                                      NULL, &cause))
         {
           /* Keep NAME.new if the bus may have been created in spite of the error. */
           if (!g_error_matches (cause, HEADWAY_ERROR, HEADWAY_ERROR_UNAVAILABLE) &&
