@@ -547,7 +547,7 @@ def what_is_refused_changes_nothing(server, name):
     subscription = bus.subscribe()
     expect('InvalidOption', subscription.open_stream, 'xml', says=['unknown format "xml"; expected sse or ndjson'])
     expect('InvalidOption', subscription.open_stream, '', says=['""', 'sse', 'ndjson'])
-    expect('InvalidOption', subscription.open_stream, 'x\n' * 1000, says=['x\\n', 'sse'])
+    expect('InvalidOption', subscription.open_stream, 'x\n' * 1000, says=['x\\u000a', 'sse'])
     expect('InvalidOption', subscription.open_stream, 'sse', {'colour': GLib.Variant('s', 'red')}, says=['colour'])
     expect('NotOwner', subscription.of(server.client()).open_stream)
     bus.publish()
