@@ -5,6 +5,7 @@
 
 #include "base/error.h"
 #include "base/fields.h"
+#include "base/text.h"
 
 #include <string.h>
 
@@ -58,7 +59,7 @@ static const char *const macros[][2] = {
 static gboolean G_GNUC_PRINTF (4, 5)
   refuse (const Field *field, const char *text, GError **error, const char *format, ...)
 {
-  g_autofree char *quoted = hw_field_quote (text);
+  g_autofree char *quoted = hw_text_quote (text, -1);
   g_autofree char *cause = NULL;
   va_list arguments;
 
@@ -225,7 +226,7 @@ gboolean
 hw_cron_parse (HwCron *self, const char *text, GError **error)
 {
   g_autofree char *normal = hw_cron_normalize (text);
-  g_autofree char *quoted = hw_field_quote (normal);
+  g_autofree char *quoted = hw_text_quote (normal, -1);
   const char *plain = normal;
   g_auto (GStrv) words = NULL;
   guint n_words;

@@ -6,6 +6,7 @@
 #include "base/digits.h"
 #include "base/error.h"
 #include "base/names.h"
+#include "base/text.h"
 #include "base/units.h"
 
 #include <string.h>
@@ -272,7 +273,7 @@ static void
 refuse_unknown (const HwField *fields, const HwJson *name, GError **error)
 {
   g_autofree char *text = g_strndup (name->text + 1, name->length - 2);
-  g_autofree char *quoted = hw_field_quote (text);
+  g_autofree char *quoted = hw_text_quote (text, -1);
   g_autofree char *problem = g_strconcat ("unknown member ", quoted, NULL);
 
   refuse_with_members (fields, problem, error);
@@ -406,7 +407,7 @@ hw_field_parse_text (const HwField *self, const char *name, const char *text, GE
   if (!is_boolean && hw_unit_parse (text, HW_UNIT_COUNT, 0, type_max, &number, NULL))
     return self->type == HW_FIELD_UINT64 ? g_variant_new_uint64 (number)
                                          : g_variant_new_uint32 ((guint32) number);
-  quoted = hw_field_quote (text);
+  quoted = hw_text_quote (text, -1);
   if (is_boolean)
     g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION, "option \"%s\" is %s; expected 0 or 1",
                  name, quoted);

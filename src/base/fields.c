@@ -5,10 +5,11 @@
 
 #include "base/error.h"
 #include "base/names.h"
+#include "base/text.h"
 
 #include <string.h>
 
-/* Bytes of a wrong word that a message shows. */
+/* Bytes of a wrong number that a message shows. */
 #define SHOWN_MAX 64
 
 #define MEMBER(type, values, field) G_STRUCT_MEMBER (type, values, (field)->offset)
@@ -97,28 +98,6 @@ hw_fields_clear (const HwField *fields, gpointer values)
 
 /* --- From a GVariant ------------------------------------------------------------------------- */
 
-char *
-hw_field_quote (const char *text)
-{
-  gsize length = strlen (text);
-  gsize shown = length;
-  g_autofree char *cut = NULL;
-  g_autofree char *escaped = NULL;
-
-  if (length > SHOWN_MAX)
-    {
-      shown = SHOWN_MAX;
-      while (shown > 0 && ((guchar) text[shown] & 0xc0) == 0x80)
-        shown--;
-    }
-  cut = g_strndup (text, shown);
-  escaped = g_utf8_make_valid (cut, -1);
-  for (char *at = escaped; *at != '\0'; at++)
-    if (g_ascii_iscntrl (*at))
-      *at = '?';
-  return g_strdup_printf ("\"%s%s\"", escaped, shown < length ? "…" : "");
-}
-
 static guint64
 get_maximum (const HwField *self)
 {
@@ -151,22 +130,17 @@ hw_field_check_range (const HwField *self, const char *name, guint64 n, GError *
   return FALSE;
 }
 
-/* The message shows @text as the client has written it: a JSON string in its quotes, and anything
- * else without. hw_field_quote() is needed to shorten and clean it, but adds quotes of its own. */
+/* The message shows @text as the client has written it, so a JSON string keeps its quotes. */
 gboolean
 hw_field_refuse_integer (const HwField *self, const char *name, const char *text, GError **error)
 {
-  g_autofree char *quoted = hw_field_quote (text + (*text == '"' ? 1 : 0));
-  gsize length = strlen (quoted);
-  int n_added_quotes = *text == '"' ? 0 : 1; /* at each end */
+  gsize length = hw_text_cut (text, strlen (text), SHOWN_MAX);
+  g_autofree char *shown = hw_text_escape (text, (gssize) length);
 
-  /* The text of a JSON string ends with its own quote, so drop the one that was added. */
-  if (*text == '"' && g_str_has_suffix (quoted, "\"\""))
-    quoted[--length] = '\0';
   hw_set_error_with_limit (error, HW_ERROR_INVALID_OPTION, (gint64) self->maximum,
-                           "option \"%s\" is %.*s; expected a whole number from -%u to %u", name,
-                           (int) length - 2 * n_added_quotes, quoted + n_added_quotes,
-                           (guint) self->maximum, (guint) self->maximum);
+                           "option \"%s\" is %s%s; expected a whole number from -%u to %u", name,
+                           shown, text[length] != '\0' ? "…" : "", (guint) self->maximum,
+                           (guint) self->maximum);
   return FALSE;
 }
 
@@ -206,7 +180,7 @@ static gboolean
 refuse_text (
   const char *name, const char *text, const char *expected, const char *list, GError **error)
 {
-  g_autofree char *quoted = hw_field_quote (text);
+  g_autofree char *quoted = hw_text_quote (text, -1);
 
   g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION, "option \"%s\" is %s; expected %s %s",
                name, quoted, expected, list);
@@ -301,7 +275,7 @@ set_from_other_type (
   /* Are both the field and the value integers? The letters are D-Bus type codes. */
   if (strchr ("iut", *signatures[self->type]) != NULL && strchr ("ynqiuxt", *type) != NULL)
     return convert_integer (self, name, value, values, error);
-  found = hw_field_quote (type);
+  found = hw_text_quote (type, -1);
   return HW_REFUSE (error, HW_ERROR_INVALID_OPTION,
                     "option \"%s\" has type %s; expected type \"%s\"", name, found,
                     signatures[self->type]);
@@ -339,7 +313,7 @@ static gboolean
 refuse_key (const HwField *fields, const char *key, GError **error)
 {
   g_autoptr (GString) known = g_string_new (NULL);
-  g_autofree char *quoted = hw_field_quote (key);
+  g_autofree char *quoted = hw_text_quote (key, -1);
 
   for (const HwField *at = fields; at->key != NULL; at++)
     g_string_append_printf (known, "%s%s", at > fields ? ", " : "", at->key);

@@ -156,9 +156,6 @@ gboolean hw_fields_parse (
 /* FALSE if a required field is not in the set @given. */
 gboolean hw_fields_check_required (const HwField *fields, guint64 given, GError **error);
 
-/* Returns: (transfer full): @text in quotes for a message, short and without control characters. */
-char *hw_field_quote (const char *text);
-
 /* --- To a GVariant --------------------------------------------------------------------------- */
 
 /* These return (transfer floating). @events: (nullable) unless a field is an event or a list of

@@ -3,7 +3,7 @@
 
 #include "base/file.h"
 
-#include "base/text.h"
+#include "base/encoding.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -55,12 +55,12 @@ hw_file_read_text (const char *path, GError **error)
 
   if (!hw_file_read (path, HW_TEXT_FILE_MIB, &text, &length, error))
     return NULL;
-  if (!hw_text_check (text, length, error))
+  if (!hw_encoding_check (text, length, error))
     {
       g_prefix_error (error, "%s: ", path);
       return NULL;
     }
-  if (g_str_has_prefix (text, HW_TEXT_BOM))
-    memmove (text, text + strlen (HW_TEXT_BOM), length + 1 - strlen (HW_TEXT_BOM));
+  if (g_str_has_prefix (text, HW_ENCODING_BOM))
+    memmove (text, text + strlen (HW_ENCODING_BOM), length + 1 - strlen (HW_ENCODING_BOM));
   return g_steal_pointer (&text);
 }

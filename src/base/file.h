@@ -14,7 +14,8 @@ G_BEGIN_DECLS
 gboolean hw_file_read (
   const char *path, guint max_mib, char **contents, gsize *length, GError **error);
 /* Returns: (transfer full): the text of a file of at most HW_TEXT_FILE_MIB, without a byte order
- * mark. Fails as hw_file_read() or hw_text_check() does, with a message that starts with @path. */
+ * mark. Fails as hw_file_read() or hw_encoding_check() does, with a message that starts with @path.
+ */
 char *hw_file_read_text (const char *path, GError **error);
 
 G_END_DECLS

@@ -5,20 +5,8 @@
 
 G_BEGIN_DECLS
 
-/* Helpers for text from other systems: byte order marks, line ends and invisible characters. A
- * function that takes a length needs no terminating NUL. */
-
-#define HW_TEXT_BOM "\xef\xbb\xbf"
-
-/* A NUL in so many bytes at the start of an input shows that it is not UTF-8 text. */
-#define HW_TEXT_START_BYTES 1024
-
-/* Fails with HW_ERROR_INVALID_DATA, whose details have the position, if @text has a NUL or starts
- * with the byte order mark of UTF-16 or UTF-32. Does not validate it as UTF-8. */
-gboolean hw_text_check (const char *text, gsize length, GError **error);
-/* Applies hw_text_check() to the first HW_TEXT_START_BYTES, and skips a UTF-8 byte order mark.
- * @text, @length: (inout). */
-gboolean hw_text_skip_bom (const char **text, gsize *length, GError **error);
+/* Helpers for text from other systems: line ends and invisible characters. A function
+ * that takes a length needs no terminating NUL. */
 
 /* Returns the length of @text without one trailing LF, CRLF or CR. */
 gsize hw_text_trim_line_end (const char *text, gsize length);

@@ -5,6 +5,7 @@
 
 #include "base/error.h"
 #include "base/fields.h"
+#include "base/text.h"
 
 #include <fcntl.h>
 #include <stdlib.h>
@@ -23,7 +24,7 @@
 gboolean
 hw_zone_refuse (const char *name, GError **error)
 {
-  g_autofree char *quoted = hw_field_quote (name);
+  g_autofree char *quoted = hw_text_quote (name, -1);
 
   return HW_REFUSE (error, HW_ERROR_INVALID_OPTION,
                     "the time zone %s is unknown; expected a name from the zone database (tzdata) "

@@ -3,9 +3,9 @@
 
 #include "cli/cursor-file.h"
 
+#include "base/file.h"
 #include "base/limits.h"
 #include "base/position.h"
-#include "base/text.h"
 #include "cli/cli.h"
 
 #include <errno.h>
@@ -140,22 +140,13 @@ gboolean
 hw_cli_cursor_file_load (const char *path, char **position, HwIdSet *ahead, GError **error)
 {
   g_autoptr (GError) cause = NULL;
-  g_autofree char *contents = NULL;
-  g_autofree char *stripped = NULL;
-  const char *text;
-  gsize length;
+  g_autofree char *text = hw_file_read_text (path, &cause);
 
   *position = NULL;
-  if (!g_file_get_contents (path, &contents, &length, &cause))
+  if (text == NULL)
     return g_error_matches (cause, G_FILE_ERROR, G_FILE_ERROR_NOENT) ||
            refuse (path, cause->message, error);
-  text = contents;
-  if (!hw_text_skip_bom (&text, &length, &cause))
-    return refuse (path, cause->message, error);
-  stripped = g_strstrip (g_strdup (text));
-  if (strlen (text) == length && *stripped == '\0')
-    return TRUE;
-  if (strlen (text) != length || !parse (stripped, position, ahead))
+  if (*g_strstrip (text) != '\0' && !parse (text, position, ahead))
     return refuse (path, _ ("expected a position such as 17@1a2b3c4d"), error);
   return TRUE;
 }

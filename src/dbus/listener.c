@@ -4,6 +4,7 @@
 #include "dbus/listener.h"
 
 #include "base/fields.h"
+#include "base/text.h"
 
 #include <string.h>
 
@@ -137,7 +138,7 @@ step (gpointer user_data)
 static gboolean
 parse (Search *self, const char *text, GError **error)
 {
-  g_autofree char *quoted = hw_field_quote (text);
+  g_autofree char *quoted = hw_text_quote (text, -1);
 
   if (g_dbus_is_unique_name (text))
     choose (self, text);

@@ -4,7 +4,7 @@
 #include "dbus/publish-text.h"
 
 #include "base/clock.h"
-#include "base/text.h"
+#include "base/encoding.h"
 #include "dbus/promise.h"
 #include "engine/event/topic.h"
 #include "wire/text-body.h"
@@ -61,7 +61,7 @@ read_text (Pending *self, const char *text, GError **error)
   /* The sender knows only the size of its text, so event-max-bytes applies to the text. If the text
    * is within that limit, the event may grow up to HW_EVENT_CEILING when it is encoded. */
   self->cost_max = length <= max ? HW_EVENT_CEILING : max;
-  if (!hw_text_skip_bom (&text, &length, error))
+  if (!hw_encoding_skip_bom (&text, &length, error))
     return FALSE;
   if (hw_text_body_append_json (self->data, text, length, FALSE, NULL))
     return TRUE;

@@ -4,9 +4,9 @@
 #include "http/topics.h"
 
 #include "base/clock.h"
+#include "base/encoding.h"
 #include "base/error.h"
 #include "base/line-buffer.h"
-#include "base/text.h"
 #include "engine/event/topic.h"
 #include "http/publish.h"
 #include "wire/publish-options.h"
@@ -122,7 +122,7 @@ get_text (HwHttpRequest *request, const char **text, gsize *length, GError **err
   g_autofree char *cause = NULL;
 
   if (hw_http_request_get_text (request, text, length, error) &&
-      hw_text_check (*text, *length, error))
+      hw_encoding_check (*text, *length, error))
     return TRUE;
   cause = (*error)->message;
   (*error)->message = g_strconcat (cause, "; " RAW_HINT, NULL);

@@ -4,9 +4,9 @@
 #include "lib/link.h"
 
 #include "base/address.h"
+#include "base/encoding.h"
 #include "base/file.h"
 #include "base/reconnect.h"
-#include "base/text.h"
 #include "lib/activation.h"
 #include "lib/error.h"
 #include "lib/flatpak.h"
@@ -262,7 +262,8 @@ hw_link_dup_token (HwLink *self, GError **error)
   g_autofree char *token =
     self->token_file != NULL
       ? read_token_file (self->token_file, error)
-      : g_strdup (g_str_has_prefix (given, HW_TEXT_BOM) ? given + strlen (HW_TEXT_BOM) : given);
+      : g_strdup (g_str_has_prefix (given, HW_ENCODING_BOM) ? given + strlen (HW_ENCODING_BOM)
+                                                            : given);
 
   if (token == NULL || strpbrk (g_strstrip (token), "\r\n") == NULL)
     return g_steal_pointer (&token);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #include "config.h"
 
+#include "base/encoding.h"
 #include "base/error.h"
 #include "base/text.h"
 
@@ -12,7 +13,7 @@ assert_skips (const char *text, gsize length, gsize n_skipped)
   const char *rest = text;
   gsize rest_length = length;
 
-  g_assert_true (hw_text_skip_bom (&rest, &rest_length, NULL));
+  g_assert_true (hw_encoding_skip_bom (&rest, &rest_length, NULL));
   g_assert_true (rest == text + n_skipped);
   g_assert_cmpuint (rest_length, ==, length - n_skipped);
 }
@@ -31,7 +32,7 @@ assert_refused (const char *text, gsize length, gint64 position)
 {
   g_autoptr (GError) error = NULL;
 
-  g_assert_false (hw_text_skip_bom (&text, &length, &error));
+  g_assert_false (hw_encoding_skip_bom (&text, &length, &error));
   g_assert_error (error, HW_ERROR, HW_ERROR_INVALID_DATA);
   g_assert_nonnull (strstr (error->message, "iconv -f UTF-16 -t UTF-8"));
   g_assert_nonnull (strstr (error->message, "--null"));
@@ -49,7 +50,7 @@ test_refuses_other_marks_and_early_nuls (void)
   assert_refused ("one\0two\0", 8, 3);
   assert_refused (text + 1, 1024, 1023);
   assert_skips (text, 1025, 0);
-  g_assert_false (hw_text_check (text, 1025, NULL));
+  g_assert_false (hw_encoding_check (text, 1025, NULL));
   assert_skips ("\xff\xfe", 1, 0);
   assert_skips ("a\1b\1c\1d\1", 8, 0);
 }

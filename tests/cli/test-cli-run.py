@@ -483,7 +483,8 @@ class Batch(RunCase):
     def test_success_needs_every_item(self):
         for items, cause, printed in (
             (b"\n", "no items", []),
-            (b"a\nb\0c\nd\n", "item 2 .*--null", [b"a"]),
+            (b"a\nb\0c\nd\n", "a NUL byte.*--null", []),
+            (b"a\n" + b"b" * 1024 + b"\0c\nd\n", "item 2 .*--null", [b"a"]),
             (b"a\n" + b"x" * 200000, "131071", [b"a"]),
         ):
             self.assertEqual(self.lines("echo", stdin=items, status=1), printed)

@@ -133,7 +133,7 @@ test_refusals (void)
     { "@a{sv} {'text': <'Az'>}", { "\"text\"", "\"Az\"", "A-C x - _", NULL } },
     { "@a{sv} {'text': <'A B'>}", { "\"text\"", "\"A B\"", NULL } },
     { "@a{sv} {'text': <'ä'>}", { "\"text\"", "\"ä\"", NULL } },
-    { "@a{sv} {'text': <'\\n'>}", { "\"text\"", "\"?\"", NULL } },
+    { "@a{sv} {'text': <'\\n'>}", { "\"text\"", "\"\\u000a\"", NULL } },
     { "@a{sv} {'word': <'three'>}", { "\"word\"", "\"three\"", "one, two", NULL } },
     { "@a{sv} {'word': <''>}", { "\"word\"", "\"\"", NULL } },
     { "@a{sv} {'list': <['a', 'b', 'c']>}", { "\"list\"", " 3 entries", "0 to 2 entries", NULL } },

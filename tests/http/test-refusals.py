@@ -187,9 +187,9 @@ class JournalTest(DaemonCase):
         )
 
     def test_the_text_is_escaped_and_bounded(self):
-        self.assertIn(r'"\033[2J\"\\%s" is', self.logged(Origin='\x1b[2J"\\%s'))
-        self.assertIn(f'"{"x" * 128}" is', self.logged(Host="x" * 128))
-        self.assertIn(f'"{"x" * 128}"... is', self.logged(Host="x" * 129))
+        self.assertIn(r'"\u001b[2J\"\\%s" is', self.logged(Origin='\x1b[2J"\\%s'))
+        self.assertIn(f'"{"x" * 64}" is', self.logged(Host="x" * 64))
+        self.assertIn(f'"{"x" * 64}…" is', self.logged(Host="x" * 65))
 
 
 class WebhookTest(DaemonCase):

@@ -3,7 +3,7 @@
 
 #include "cli/jobs/run/items.h"
 
-#include "base/text.h"
+#include "base/encoding.h"
 #include "cli/child.h"
 #include "cli/cli.h"
 #include "cli/jobs/run/record.h"
@@ -22,13 +22,16 @@ hw_run_items_clear (HwRunItems *self)
   g_clear_pointer (&self->pending, g_ptr_array_unref);
 }
 
-/* @text, @length: (inout): the first line. */
+/* @text, @length: (inout): the first line. In UTF-16 it may have no NUL, so the check includes what
+ * has arrived after it. */
 static gboolean
-skip_bom (const char **text, gsize *length, GError **error)
+skip_bom (HwRunItems *self, const char **text, gsize *length, GError **error)
 {
+  gsize n_read = (gsize) (self->input.bytes + self->input.end - *text);
   g_autoptr (GError) cause = NULL;
 
-  if (hw_text_skip_bom (text, length, &cause))
+  if (hw_encoding_check (*text, MIN (n_read, HW_ENCODING_START_BYTES), &cause) &&
+      hw_encoding_skip_bom (text, length, &cause))
     return TRUE;
   g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_FAILED, _ ("standard input: %s"), cause->message);
   return FALSE;
@@ -59,7 +62,7 @@ add (HwRunItems *self, HwLineKind kind, const char *text, gsize length, GError *
 {
   gboolean is_line = !self->input.uses_nul && kind != HW_LINE_TOO_LONG;
 
-  if (is_line && self->input.line == 1 && !skip_bom (&text, &length, error))
+  if (is_line && self->input.line == 1 && !skip_bom (self, &text, &length, error))
     return FALSE;
   if (kind == HW_LINE_TOO_LONG || memchr (text, '\0', length) != NULL)
     {
