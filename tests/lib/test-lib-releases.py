@@ -11,7 +11,7 @@ import subprocess
 from lib_case import Case, main
 from support import needs
 
-VALAC = "valac --quiet -X -w --vapidir $LIBRARY_DIR --pkg headway-1 {source} -o {source}.out"
+VALAC = "valac --quiet -X -w -X -Wno-incompatible-pointer-types --vapidir $LIBRARY_DIR --pkg headway-1 {source} -o {source}.out"
 
 
 class ValaNames(Case):
