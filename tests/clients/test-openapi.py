@@ -692,7 +692,7 @@ class OddValuesTest(harness.Case):
         # Only the first poll of a presence is answered at once.
         names = (
             {**request["path"], "name": str(serial)}
-            if template.startswith("/presences") and request["query"]
+            if template.startswith("/presences") and (request["query"] or request["header"])
             else request["path"]
         )
         path = template.format(
