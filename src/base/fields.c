@@ -241,8 +241,8 @@ set_list (const HwField *self, const char *name, GVariant *list, gpointer values
   return TRUE;
 }
 
-/* Accepts an integer whose type differs from that of the field, because tools such as gdbus give a
- * bare number the type int32. */
+/* Accepts a whole number whose type differs from that of the field, because tools such as gdbus
+ * give a bare number the type int32. */
 static gboolean
 convert_integer (
   const HwField *self, const char *name, GVariant *value, gpointer values, GError **error)
@@ -265,6 +265,13 @@ convert_integer (
   return TRUE;
 }
 
+/* g_variant_print() writes such a number without an exponent. */
+static gboolean
+is_whole (double number)
+{
+  return ABS (number) <= (double) HW_ID_MAX && number == (double) (gint64) number;
+}
+
 static gboolean
 set_from_other_type (
   const HwField *self, const char *name, GVariant *value, gpointer values, GError **error)
@@ -272,8 +279,9 @@ set_from_other_type (
   const char *type = g_variant_get_type_string (value);
   g_autofree char *found = NULL;
 
-  /* Are both the field and the value integers? The letters are D-Bus type codes. */
-  if (strchr ("iut", *signatures[self->type]) != NULL && strchr ("ynqiuxt", *type) != NULL)
+  /* Are both the field and the value whole numbers? The letters are D-Bus type codes. */
+  if (strchr ("iut", *signatures[self->type]) != NULL &&
+      (*type == 'd' ? is_whole (g_variant_get_double (value)) : strchr ("ynqiuxt", *type) != NULL))
     return convert_integer (self, name, value, values, error);
   found = hw_text_quote (type, -1);
   return HW_REFUSE (error, HW_ERROR_INVALID_OPTION,

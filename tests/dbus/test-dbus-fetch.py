@@ -16,7 +16,7 @@ def arguments_have_limits(server, name):
     expect('InvalidOption', bus.fetch, 2 ** 64 - 1, says='after_id')
     expect('InvalidOption', bus.fetch, 0, 0, says=('max_events', '1024'))
     for key, kind, bad, says in (
-            ('timeout-ms', 'u', 20001, '20000'), ('timeout-ms', 'i', -1, '20000'), ('timeout-ms', 'd', 1, '"u"'),
+            ('timeout-ms', 'u', 20001, '20000'), ('timeout-ms', 'i', -1, '20000'), ('timeout-ms', 'd', 1.5, '"u"'),
             ('patterns', 's', 'a', '"as"'), ('patterns', 'as', ['a'] * 65, '64'), ('types', 's', 'a', '"as"'),
             ('types', 'as', ['a'] * 65, '64'), ('epoch', 's', '', '64'), ('epoch', 's', 'a b', 'a b'),
             ('epoch', 's', 'x' * 65, '64'), ('epoch', 'u', 1, '"s"')):

@@ -41,7 +41,7 @@ def every_option_has_its_limits(server, name):
             ('epoch', 's', '', '64'), ('epoch', 's', 'x' * 65, '64'), ('epoch', 's', 'a b', 'a b'), ('epoch', 't', 1, '"s"'),
             ('types', 's', 'x', '"as"'), ('types', 'as', ['x'] * 65, '64'),
             ('max-queued', 'u', 0, '65536'), ('max-queued', 'u', 65537, '65536'), ('max-queued', 't', 2 ** 32 + 1, '65536'),
-            ('max-queued', 'd', 1, '"u"'), ('budget-bytes', 't', 0, '1'), ('budget-bytes', 'd', 1, '"t"'),
+            ('max-queued', 'd', 1.5, '"u"'), ('budget-bytes', 't', 0, '1'), ('budget-bytes', 'd', 1.5, '"t"'),
             ('eviction', 's', 'newest', 'oldest, fair'), ('eviction', 'b', True, '"s"'),
             ('scope', 's', 'x' * 129, '128'), ('scope', 'as', [], '"s"'), ('scope-system', 's', 'x', '"b"'),
             ('gate', 's', '', '1'), ('gate', 'u', 1, '"s"')):

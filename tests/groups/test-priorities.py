@@ -108,10 +108,13 @@ class WaysTest(PriorityCase):
         self.call("POST", "b/topics/t?priority=2.0", 2)
         self.headway("pub", "b", "t", "3", "--priority=-3.0")
         self.headway("pub", "b", "--ndjson", stdin=json.dumps(event(4, priority=4.0)))
+        self.client().bus(
+            "b", "Publish", "(ssa{sv})", "t", "5", {"priority": GLib.Variant("d", -2)}
+        )
         self.assertEqual(self.call("GET", G)["attempts"], 7)
         self.assertEqual(self.call("GET", "b/log?after=1.0&limit=1.0")["events"][0]["id"], 2)
         self.assertEqual(len(self.headway("jobs", "b", "2.0", "--json").splitlines()), 1)
-        self.assertEqual(self.order(4), ["xxxx", 2, "x", 3])
+        self.assertEqual(self.order(5), ["xxxx", 2, "x", 5, 3])
 
     def test_a_bad_priority_is_refused_with_its_value_and_the_range(self):
         self.begin_jobs([])
