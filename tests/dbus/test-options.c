@@ -118,7 +118,7 @@ test_refusals (void)
     { "@a{sv} {'': <true>}", { "\"\"", NULL } },
     { "@a{sv} {'flag': <'yes'>}", { "\"flag\"", "\"s\"", "\"b\"", NULL } },
     { "@a{sv} {'flag': <<true>>}", { "\"flag\"", "\"v\"", "\"b\"", NULL } },
-    { "@a{sv} {'number': <3.0>}", { "\"number\"", "\"d\"", "\"u\"", NULL } },
+    { "@a{sv} {'number': <3.5>}", { "\"number\"", "\"d\"", "\"u\"", NULL } },
     { "@a{sv} {'number': <@h 3>}", { "\"number\"", "\"h\"", "\"u\"", NULL } },
     { "@a{sv} {'number': <@t 4294967299>}", { "\"number\"", " 4294967299", "1 to 10", NULL } },
     { "@a{sv} {'number': <-3>}", { "\"number\"", " -3", "1 to 10", NULL } },
