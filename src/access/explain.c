@@ -70,8 +70,6 @@ describe (const HwRules *rules, char **names)
   else if (g_str_has_prefix (names[0], "app:"))
     g_string_append_printf (text, "\nmay do everything on the buses %s and %s.*", names[0] + 4,
                             names[0] + 4);
-  else
-    g_string_append (text, "\nmay do everything on buses that this user created");
   if (*lines != '\0')
     g_string_append_printf (text, "\n%s", lines);
   return g_string_free (text, FALSE);

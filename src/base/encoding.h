@@ -20,4 +20,11 @@ gboolean hw_encoding_check (const char *text, gsize length, GError **error);
  * @text, @length: (inout). */
 gboolean hw_encoding_skip_bom (const char **text, gsize *length, GError **error);
 
+/* Converts @text from @charset to UTF-8. @failure: (out): NO_CONVERSION for an unknown charset,
+ * FAILED if the result exceeds @max bytes, or ILLEGAL_SEQUENCE.
+ * @n_read: (out): the bytes of @text that were converted.
+ * Returns: (transfer full) (nullable). */
+GByteArray *hw_encoding_convert (
+  const GByteArray *text, const char *charset, gsize max, gsize *n_read, GConvertError *failure);
+
 G_END_DECLS

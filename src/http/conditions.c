@@ -52,6 +52,6 @@ hw_http_condition_check_target (HwHttpRequest *request, gboolean exists)
 {
   if (hw_http_condition_get (request) != (exists ? HW_IF_ABSENT : HW_IF_PRESENT))
     return TRUE;
-  return refuse (request, exists ? "the resource already exists; omit If-None-Match to change it"
+  return refuse (request, exists ? "the resource already exists, so If-None-Match: * does not hold"
                                  : "the resource does not exist; omit If-Match to create it");
 }

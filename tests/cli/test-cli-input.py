@@ -44,6 +44,7 @@ class Input(Case):
         self.run_headway("token", "create", "shop", "publish", "orders", "a\u202eb")
         self.assertIn("orders a\\u202eb\n", self.run_headway("token", "list")[0])
         out = self.run_headway("access", "user:\x1b]0;x\a", "publish", "orders", status=1)[0]
+        self.assertNotIn("may do everything", out)
         self.assertIn("user:\\u001b]0;x\\u0007", out)
         self.assertNotIn("\x1b", out)
 

@@ -67,6 +67,16 @@ class Lines:
         self.assertEqual(self.data("demo", 6), list(range(6)))
         self.assertEqual(self.run_headway(*command, stdin="1\n"), ("7-7 1\n", ""))
 
+    def test_skip_invalid_refuses_another_encoding(self) -> None:
+        text = "我上午在上海上班\r\n".encode("utf-16")
+        out, err = self.run_headway("pub", "demo", "t", "--lines", "--skip-invalid", stdin=text, status=2)
+        self.assertEqual((out, "byte order mark" in err), ("0-0 0\n", True), err)
+
+    def test_a_late_nul_is_text_whatever_its_line_starts_with(self) -> None:
+        text = ("x" * 2000 + "\nＡ\0z\n").encode()
+        self.run_headway("pub", "demo", "t", "--lines", stdin=text)
+        self.assertEqual(self.data("demo", 2)[1], "Ａ\0z")
+
     def test_skip_invalid_with_text(self) -> None:
         text = b"a\nb\0c\n%s\nd\ne\0\nf\n" % (b"x" * (2 << 20))
         out, err = self.run_headway("pub", "demo", "t", "--lines", "--skip-invalid", stdin=text, status=1)

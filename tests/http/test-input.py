@@ -62,6 +62,8 @@ def any_body_becomes_the_data():
             ("Привет".encode("utf-16-le"), "text/plain; charset=utf-16le", "Привет"),
             ("text".encode("utf-16"), "text/plain; charset=utf-16", "text"),
             (BOM + "ö".encode(), "text/plain; charset=latin1", "ö"),
+            (b'"\x82\xa0\\n~"', JSON + "; charset=Shift_JIS", "あ\n~"),
+            (b"\xa4\xf7" * 2, "text/plain; charset=euc-jisx0213", "か\u309a" * 2),
         ):
             event = envelope(server, server.request("POST", "/bus/b/topics/a.b", body, kind))
             assert (event["data"], event["topic"], event["type"]) == (data, "a.b", "message"), (
@@ -156,6 +158,8 @@ def bad_requests_name_the_cause_and_publish_nothing():
             ("t", b"caf\xe9", "text/plain; charset=nonesuch", 415, "charset=utf-8"),
             ("t", b"caf\xe9", 'text/plain; charset="ascii//IGNORE"', 415, "charset=utf-8"),
             ("t", b"\xe9" * 501, "text/plain; charset=latin1", 413, "1000"),
+            ("t", b"\xa4\xf7" * 2000, "text/plain; charset=euc-jisx0213", 413, "1000"),
+            ("t", b"\x82" * 900, "text/plain; charset=tscii", 413, "1000"),
             ("", b"x", FORM, 400, "topic"),
             ("a..b", b"x", FORM, 400, "a..b"),
             ("a%00b", b"x", FORM, 400, "topic"),
