@@ -8,6 +8,10 @@
 #include <errno.h>
 #include <string.h>
 
+/* glibc corrupts a sequence of several characters that straddles its internal buffer. The result of
+ * so many bytes always fits that buffer. */
+#define PIECE_BYTES 1024
+
 static gboolean
 starts_with (const char *text, gsize length, const char *prefix)
 {
@@ -62,18 +66,26 @@ hw_encoding_convert (
   g_autofree char *result = NULL;
   char *in = (char *) text->data, *out;
   gsize n_left = text->len, room = max;
-  gboolean is_done;
+  gboolean is_ok = TRUE;
 
   *failure = G_CONVERT_ERROR_NO_CONVERSION;
   if (converter == (GIConv) -1)
     return NULL;
   out = result = g_malloc (max + 1);
-  is_done = g_iconv (converter, &in, &n_left, &out, &room) != (gsize) -1 &&
-            g_iconv (converter, NULL, NULL, &out, &room) != (gsize) -1;
-  *failure = !is_done && errno == E2BIG ? G_CONVERT_ERROR_FAILED : G_CONVERT_ERROR_ILLEGAL_SEQUENCE;
+  while (is_ok && n_left > 0)
+    {
+      gsize length = MIN (n_left, PIECE_BYTES), rest = length;
+
+      /* A character that the end of a piece cuts begins the next one. */
+      is_ok = g_iconv (converter, &in, &rest, &out, &room) != (gsize) -1 ||
+              (errno == EINVAL && length < n_left && rest < length);
+      n_left -= length - rest;
+    }
+  is_ok = is_ok && g_iconv (converter, NULL, NULL, &out, &room) != (gsize) -1;
+  *failure = !is_ok && errno == E2BIG ? G_CONVERT_ERROR_FAILED : G_CONVERT_ERROR_ILLEGAL_SEQUENCE;
   *n_read = text->len - n_left;
   g_iconv_close (converter);
-  return is_done ? g_byte_array_new_take (g_realloc (g_steal_pointer (&result), max - room + 1),
-                                          max - room)
-                 : NULL;
+  return is_ok ? g_byte_array_new_take (g_realloc (g_steal_pointer (&result), max - room + 1),
+                                        max - room)
+               : NULL;
 }

@@ -63,7 +63,11 @@ def any_body_becomes_the_data():
             ("text".encode("utf-16"), "text/plain; charset=utf-16", "text"),
             (BOM + "ö".encode(), "text/plain; charset=latin1", "ö"),
             (b'"\x82\xa0\\n~"', JSON + "; charset=Shift_JIS", "あ\n~"),
-            (b"\xa4\xf7" * 2, "text/plain; charset=euc-jisx0213", "か\u309a" * 2),
+            (
+                b"x" + b"\xa4\xf7" * 20000,
+                "text/plain; charset=euc-jisx0213",
+                "x" + "か\u309a" * 20000,
+            ),
         ):
             event = envelope(server, server.request("POST", "/bus/b/topics/a.b", body, kind))
             assert (event["data"], event["topic"], event["type"]) == (data, "a.b", "message"), (
