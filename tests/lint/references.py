@@ -26,7 +26,7 @@ NAME = re.compile(r'\b(?:hw|Hw|HW)(?:_\w*[^\W_]\b|[A-Z]\w+)(?!\*)')
 ELSEWHERE = re.compile(r'\b(?:cases? \d+|traps? S\d+|issue \d+)\b|(?<![\w/])(?<!\]\()\.\./\w+')
 # `0.4` and `0.4.0`, but neither a quantity such as `0.4 s` nor a part of an address.
 RELEASE = re.compile(r'(?<![\w.=-])(\d+\.\d+)(?:\.\d+)?(?!\w|\.\d| (?:[mµ]?s\b|%|of a core))')
-PAGES_ON_UPGRADING = ('docs/upgrading.md', 'docs/reference/older-releases.md')
+UPGRADING = 'docs/upgrading.md'
 
 
 def blank(text):
@@ -168,10 +168,10 @@ def old_releases(root, texts):
     """Code blocks and measured figures have other numbers, so they are left out."""
     old = re.findall(r'(?m)^## (\d+\.\d+)', tap.read(root, 'NEWS.md'))[1:]
     manual = [(path, re.sub(r'(?s)```.*?```|<!-- bench:.*?<!-- end -->', lambda match: blank(match[0]), text)) for path, text in texts
-              if re.fullmatch(r'(README|SECURITY|docs/.*|src/clients/\w+/README)\.(md|rst)', path) and path not in PAGES_ON_UPGRADING]
+              if re.fullmatch(r'(README|SECURITY|docs/.*|src/clients/\w+/README)\.(md|rst)', path) and path != UPGRADING]
     for _, where, match in found(manual, RELEASE):
         if match[1] in old:
-            yield f'{where}: move what concerns {match[0]} to docs/reference/older-releases.md'
+            yield f'{where}: move what concerns {match[0]} to {UPGRADING}'
 
 
 def main(root):
@@ -182,7 +182,7 @@ def main(root):
     out.check('docs/architecture.md has each folder of C sources', unlisted_folders(root))
     out.check('docs/README.md has each page', unlisted_pages(root))
     out.check('docs/limits.md has each setting that is a limit', unlisted_limits(root))
-    out.check('only NEWS.md and the pages on upgrading name an old release', old_releases(root, texts))
+    out.check('only NEWS.md and the page on upgrading name an old release', old_releases(root, texts))
     out.check('each file that is named is there', dead_paths(root, texts))
     out.check('each page that is named is there', dead_pages(root, texts))
     out.check('each link leads to a page and a section', dead_links(root, texts))
