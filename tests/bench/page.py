@@ -412,12 +412,21 @@ SUMMARY = [
 ]
 # The lines of the summary that the README quotes, each with its name there.
 HEADLINES = {
-    "SSE to 1000 subscribers, one event at a time": "SSE to 1000 subscribers",
-    "Memory per idle SSE subscriber": "Memory per idle SSE subscriber",
-    "CPU time of `publish()` in C to one subscriber": "Total CPU time of `publish()`, one subscriber",
-    "CPU time of `publish()` to 100 subscribers": "The same, 100 subscribers",
+    "Celery on Headway, the wait of a quiet tenant behind 10 000 tasks": (
+        "Celery, the wait of a quiet tenant behind 10 000 tasks"
+    ),
     "Celery on Headway, tasks through a prefork worker": "Celery tasks",
-    "Jobs, a worker of the Node.js package, concurrency 1": "A Node.js worker",
+    "Jobs, a worker of the Node.js package, concurrency 1": "A Node.js worker, one job at a time",
+    "200 answers from Node.js with joining and a bus each, CPU time per token": (
+        "200 streamed answers from Node.js, CPU time per token"
+    ),
+    "200 answers from Node.js with joining and a bus each, median delay": (
+        "The same, median delay of a token"
+    ),
+    "SSE to 1000 subscribers, one event at a time": "SSE to 1000 subscribers, one event at a time",
+    "Memory per idle SSE subscriber": "Memory per idle SSE subscriber",
+    "CPU time of `publish()` in C to one subscriber": "CPU time of `publish()` in C, one subscriber",
+    "CPU time of `publish()` to 100 subscribers": "The same, 100 subscribers",
 }
 # These have no place beside a figure, because they affect Headway too.
 PLATFORM = ("GLib", "libsoup", "dbus-daemon", "PostgreSQL", "Python", "Node.js")
@@ -571,16 +580,29 @@ def headlines(performance: str) -> str:
 
     The raw-* programs are left out, because they are limits of the kernel and not alternatives.
     """
-
-    def medians(cell: str) -> str:
-        parts = [part.partition(" (")[0] for part in cell.split("; ")]
-        return "; ".join(part for part in parts if not part.startswith("raw-"))
-
     lines = read_tables(performance)
+    units = {figure.work: figure.unit for figure in SUMMARY}
+
+    def quote(work: str, name: str) -> list[str]:
+        ours, peers = lines[work][1:3]
+        parts = [part for part in [ours, *peers.split("; ")] if not part.startswith("raw-")]
+        own, *others = with_unit([part.partition(" (")[0] for part in parts], units[work])
+        has_range = ours.endswith(")")
+        return [name if has_range else f"{name} (a single run)", own, "; ".join(others)]
+
     return table(
         ["workload", "Headway", "compared with"],
-        [[name, *map(medians, lines[work][1:3])] for work, name in HEADLINES.items()],
+        [quote(work, name) for work, name in HEADLINES.items()],
     )
+
+
+def with_unit(medians: list[str], unit: str) -> list[str]:
+    """Ends each of @medians with @unit, or with ms if all of them are at least 1000 µs."""
+    parts = [re.split(r"(\d[\d .]*)$", text.removesuffix(f" {unit}")) for text in medians]
+    values = [float(number.replace(" ", "")) for _, number, _ in parts]
+    if unit == "µs" and min(values) >= 1000:
+        values, unit = [value / 1000 for value in values], "ms"
+    return [f"{part[0]}{two_digits(value)} {unit}" for part, value in zip(parts, values)]
 
 
 def machine(results: Results) -> str:

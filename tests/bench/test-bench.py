@@ -249,7 +249,7 @@ def the_page(_build):
     results = invented_results()
     text, readme = published(results)
     line = '| Jobs, 4 workers in C, one at a time | 7.0 jobs/s{0} | Valkey 1.2: 8.0{1}; NATS JetStream 1.2: 7.0{0} | {2} |'
-    quote = '| A Node.js worker | 7.0 jobs/s | BullMQ 1.2 on Valkey 1.2: 8.0 |'
+    quote = '| A Node.js worker, one job at a time | 7.0 jobs/s | BullMQ 1.2 on Valkey 1.2: 8.0 jobs/s |'
     n_prose = sum(not line.startswith('|') for line in text.splitlines())
     delay = 'in Node.js, median; only Headway waits for the disk | 7.0 µs (7.0 to 7.0) | BullMQ 1.2 on Redis 1.2: 7.0 (7.0 to 7.0) |'
     return (same((line.format(' (7.0 to 7.0)', ' (8.0 to 8.0)', '0.88 (0.88 to 0.88); 1.0 (1.0 to 1.0)') in text, quote in readme),
@@ -268,10 +268,16 @@ def the_readme_quotes_the_page(_build: str) -> list[str]:
 
 def the_readme_has_both_peers_of_publish(_build: str) -> list[str]:
     lines = page.read_tables(published(invented_results())[1])
-    both = 'GDBus broadcast on dbus-broker 1.2: 7.0; sd-bus broadcast on dbus-broker 1.2: 7.0'
-    wanted = {'Total CPU time of `publish()`, one subscriber': both, 'The same, 100 subscribers': both,
-              'SSE to 1000 subscribers': 'Nchan 1.2 on nginx 1.2: 7.0'}
+    both = 'GDBus broadcast on dbus-broker 1.2: 7.0 µs; sd-bus broadcast on dbus-broker 1.2: 7.0 µs'
+    wanted = {'CPU time of `publish()` in C, one subscriber': both, 'The same, 100 subscribers': both,
+              'SSE to 1000 subscribers, one event at a time': 'Nchan 1.2 on nginx 1.2: 7.0 deliveries/s'}
     return same({work: lines[work][2] for work in wanted}, wanted)
+
+
+def a_headline_has_one_readable_unit(_build: str) -> list[str]:
+    return (same(page.with_unit(['35 000 µs', 'Redis 8.8.0: 2900'], 'µs'), ['35 ms', 'Redis 8.8.0: 2.9 ms']) +
+            same(page.with_unit(['3300 µs', 'Redis 8.8.0: 990'], 'µs'), ['3300 µs', 'Redis 8.8.0: 990 µs']) +
+            same(page.with_unit(['0.020 s', 'pg-boss 12: more than 70'], 's'), ['0.020 s', 'pg-boss 12: more than 70 s']))
 
 
 def only_sound_results_are_published(_build: str) -> list[str]:
@@ -368,7 +374,8 @@ def main(build):
     out = tap.Tap()
     checks = [goals, peers_that_are_missing, dirty_runs, medians, goals_compare_what_ran_in_the_same_round, arguments_that_mean_nothing,
               the_page, only_sound_results_are_published, an_update_changes_only_its_rows, two_digits,
-              the_readme_quotes_the_page, the_readme_has_both_peers_of_publish, the_newest_redis_and_valkey_are_found,
+              the_readme_quotes_the_page, the_readme_has_both_peers_of_publish, a_headline_has_one_readable_unit,
+              the_newest_redis_and_valkey_are_found,
               one_of_redis_and_valkey_is_enough, a_disturbed_round_is_replaced, the_threads_of_the_disk_are_no_disturbance,
               a_backlog_grows_until_it_lasts, answers_have_a_token_and_a_history, the_capacity_is_found_within_a_tenth,
               late_tokens_fail_a_probe, a_full_bus_drops_events_only_during_the_run, real_rows]

@@ -43,6 +43,15 @@ class ReadmeTest(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stderr)
         return done.stdout
 
+    def test_the_first_commands_print_what_is_shown(self) -> None:
+        """At a prompt the principal is prog:headway, but here a script runs the commands."""
+        session, = examples('console')
+        commands = ''.join(re.findall(r'(?m)^\$ (.*\n)', session))
+        shown = re.sub(r'(?m)^\$ .*\n', '', session)
+        clock = re.compile(r'\d\d:\d\d:\d\d\.\d{3}')
+        output = self.run_shell(commands, HEADWAY_PROGRAM='headway')
+        self.assertEqual(clock.sub('TIME', output), clock.sub('TIME', shown))
+
     def test_the_examples_work_in_their_order(self):
         commands = ''.join(text for text in examples('sh') if not text.startswith('make '))
         # headwayd learns of the new setting a moment after gsettings has returned.
@@ -55,7 +64,7 @@ class ReadmeTest(unittest.TestCase):
         self.assertRegex(output, '(?ms)' + '.*'.join([
             r'\A\(uint64 1,', r'^data: {"id":1,[^\n]*"knots":17',
             'interface org.headway.Headway1.Bus', f'^{plain}:10001 ', f'^{fair}:10001 ',
-            r'^10001 [^\n]*battery', '^weather.wind 17$', '^hello$', 'CAT$', '^ring size']))
+            r'^10001 [^\n]*battery', '^weather.wind 17$', 'CAT$', '^ring size']))
 
     def test_the_settings_for_celery_run_a_task(self):
         """tests/packages/test-wheel.py installs the package, so this uses it from its source."""
