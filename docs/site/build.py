@@ -28,9 +28,9 @@ def adapt_markdown(name: Path, text: str, has_library: bool) -> str:
     # gi-docgen has a syntax of its own for the title.
     text = re.sub(r"\ATitle: (.*)", r"# libheadway: \1", text)
     text = re.sub(r"\]\((?:\.\./)+dbus-1/interfaces/(.*?)\.xml\)", rf"]({top}dbus-\1.rst)", text)
-    for program, section in ("headway", 1), ("headwayd", 8):
-        mention = rf"`man {program}`|\*\*{program}\*\*\({section}\)"
-        text = re.sub(mention, rf"[\g<0>]({top}{program}.{section}.rst)", text)
+    for program, section in (r"headway(?:-[a-z]+)?", 1), ("headwayd", 8):
+        for mention in rf"`man ({program})`", rf"\*\*({program})\*\*\({section}\)":
+            text = re.sub(mention, rf"[\g<0>]({top}\1.{section}.rst)", text)
     if has_library:
         link = rf'<a href="{top}{LIBRARY}/index.html">\g<0></a>'
         text = re.sub(r"`share/doc/libheadway-1/index\.html`", link, text)
@@ -44,6 +44,7 @@ def adapt_man_page(name: Path, text: str) -> str:
     title = "{}({})".format(*name.stem.split("."))
     rule = "=" * len(title)
     body = re.sub(r"``[^`]*/doc/headway/([\w/-]+)\.md``", r":doc:`\1`", text[header.end() :])
+    body = re.sub(r"\*\*(headway[a-z-]*)\*\*\\\((\d)\)", r":doc:`\1.\2`", body)
     return f"{rule}\n{title}\n{rule}\n\n{header[1].capitalize()}.\n{body}"
 
 
@@ -91,7 +92,7 @@ def collect(files: list[Path], built_docs: Path, folder: Path, has_library: bool
             text = re.sub(r"(\]\((?:\.\./)?)README\.md", r"\1index.md", text)
             text += table_of_contents(text) if copy.name == "index.md" else ""
             copy.write_text(text, "utf-8")
-        elif re.fullmatch(r"\w+\.\d\.rst", name.name):
+        elif re.fullmatch(r"[\w-]+\.\d\.rst", name.name):
             copy.write_text(adapt_man_page(name, file.read_text("utf-8")), "utf-8")
         else:
             shutil.copyfile(file, copy)

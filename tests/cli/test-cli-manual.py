@@ -1,16 +1,19 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The examples of headway(1), run as they are written."""
+"""The examples of headway(1) and of the pages of its commands, run as they are written."""
 
 import os
 import re
 import subprocess
 import sys
+from pathlib import Path
 
 sys.dont_write_bytecode = True
 from cli_case import HEADWAY, PATIENCE, Case, main  # noqa: E402
 
-MANUAL = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../docs/man/headway.1.rst")
+FOLDER = Path(__file__).resolve().parents[2] / "docs/man"
+# The other pages use the bus that the examples of headway(1) fill.
+PAGES = [FOLDER / "headway.1.rst", *sorted(FOLDER.glob("headway-*.1.rst"))]
 
 # These run until they are stopped, or need another headwayd than that of the test.
 NOT_RUN = ("headway sub", "./resize.sh", "--system", "--http=")
@@ -18,8 +21,8 @@ NOT_RUN = ("headway sub", "./resize.sh", "--system", "--http=")
 
 class Manual(Case):
     def test_examples(self):
-        with open(MANUAL, encoding="utf-8") as file:
-            blocks = re.findall(r"::\n\n((?:    .*\n)+)", file.read())
+        manual = "".join(page.read_text("utf-8") for page in PAGES)
+        blocks = re.findall(r"::\n\n((?:    .*\n)+)", manual)
         script = "".join(block for block in blocks if not any(text in block for text in NOT_RUN))
         self.run_headway("pub", "demo", "state", '"on"', "--retain")
         self.env["PATH"] = os.path.dirname(HEADWAY) + os.pathsep + self.env["PATH"]

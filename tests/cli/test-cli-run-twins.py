@@ -67,10 +67,10 @@ class Twins(RunCase):
             [name for name, scenario in SCENARIOS.items() if twin[name] in ("", scenario.outcome)],
             [],
         )
-        page = (HERE.parent.parent / "docs/commands.md").read_text()
+        page = (HERE.parent.parent / "docs/man/headway-run.1.rst").read_text().replace("``", "`")
         entries = [
             " ".join(entry.split())
-            for entry in re.search(r"(?s)## What differs.*?\n- (.*?)\n\n", page)[1].split("\n- ")
+            for entry in re.search(r"(?s)DIFFERENCES FROM.*?\n- (.*?)\n\n", page)[1].split("\n- ")
         ]
         phrases = {scenario.phrase for scenario in SCENARIOS.values()} - {None}
         self.assertEqual(

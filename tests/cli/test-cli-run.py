@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""`headway run` and `headway output`: what docs/commands.md and headway(1) promise."""
+"""`headway run` and `headway output`: what docs/commands.md and headway-run(1) promise."""
 
 import concurrent.futures
 import contextlib

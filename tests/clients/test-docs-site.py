@@ -64,9 +64,14 @@ class Site(harness.Case):
         sources = [path.relative_to(ROOT / "docs") for path in ROOT.glob("docs/**/*.md")]
         expected = {str(path.with_suffix("")) for path in sources} - {"README"}
         expected |= {f"dbus-{path.stem}" for path in ROOT.glob("data/*.Headway1.[A-Z]*.xml")}
-        expected |= {"headway.1", "headwayd.8", "reference/node", "reference/python"}
+        expected |= {path.stem for path in ROOT.glob("docs/man/*.rst")}
+        expected |= {"reference/node", "reference/python"}
         expected |= {"NEWS", "SECURITY"}
         self.assertEqual({link.removesuffix(".html") for link in sidebar}, expected)
+
+    def test_a_mention_of_a_man_page_is_a_link(self):
+        for name in "commands.html", "headway.1.html":
+            self.assertIn("headway-run.1.html", self.links(self.open(name), "article a"), name)
 
     def test_the_search_finds_each_kind_of_page(self):
         for word, name in {
@@ -79,7 +84,7 @@ class Site(harness.Case):
 
     def test_the_search_keeps_the_name_of_an_option_together(self):
         found = self.search("--newest-only")
-        self.assertLessEqual({"groups", "headway.1"}, found)
+        self.assertLessEqual({"groups", "headway-work.1"}, found)
         for name in found:
             self.assertIn("newest-only", (SITE / f"{name}.html").read_text("utf-8"), name)
 
@@ -110,7 +115,7 @@ class Site(harness.Case):
             )
 
     def test_options_and_characters_are_kept(self):
-        self.assertIn("[--follow]", self.open("headway.1.html").text("article"))
+        self.assertIn("[--follow]", self.open("headway-run.1.html").text("article"))
         text = self.open("dbus-org.headway.Headway1.Bus.html").text("article")
         self.assertIn(". _ : @ / + = -", text)
         self.assertIn(". _ : @ / -", text)

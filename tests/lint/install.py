@@ -137,10 +137,11 @@ def other_prefix(out, source, docs):
         out.check('units start what is under the prefix', started)
         if docs:
             manual = f'{OTHER_PREFIX}/share/doc/headway'
-            cited = {(name, place.removesuffix('/reference')) for name in ('headway.1.rst', 'headwayd.8.rst.in')
+            pages = [name.replace('.8.rst', '.8.rst.in') for name in os.listdir(f'{source}/docs/man')]
+            cited = {(name, place.removesuffix('/reference')) for name in pages
                      for place in re.findall(r'``([^`]*)/[\w-]+\.md``', tap.read(folder, f'docs/{name}'))}
             out.check('the man pages cite the manual under the prefix',
-                      sorted(map(str, cited ^ {('headway.1.rst', manual), ('headwayd.8.rst.in', manual)})))
+                      sorted(map(str, cited ^ {(name, manual) for name in pages})))
 
 
 def main(source, build, prefix, docs, site):

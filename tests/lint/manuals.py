@@ -9,6 +9,7 @@ import sys
 import tap
 
 COMPLETION = 'data/headway'
+OVERVIEW = 'docs/man/headway.1.rst'
 
 
 def help_of(*command):
@@ -35,6 +36,36 @@ def not_named(root, manual, options):
     text = tap.read(root, manual)
     return [f'{option} has no entry in {manual}' for option in options
             if not re.search(rf'(?m)^(-\w(?: [A-Z]+)?, )?{option}(?![a-z-])', text)]
+
+
+def commands_in_synopsis(text):
+    """A command follows the name of the program, or is an alternative to one that does."""
+    lines = '\n'.join(re.findall(r'(?m)^\| \*\*headway\*\* (?:\[\*CONNECTION\*\] )?(.*)', text))
+    starts = re.findall(r'(?m)^\*\*[a-z]+\*\*(?: \| \*\*[a-z]+\*\*)*', lines)
+    return set(re.findall(r'[a-z]+', ' '.join(starts)))
+
+
+def command_problems(root, common, helps):
+    """Each command is in the synopsis of one page, which has an entry for each of its own options."""
+    pages = {path: commands_in_synopsis(tap.read(root, path)) for path in tap.files_under(root, 'docs/man')}
+    overview = tap.read(root, OVERVIEW)
+    for command, said in helps.items():
+        homes = [path for path, commands in pages.items() if command in commands]
+        if len(homes) != 1:
+            yield f'{command} is in the synopsis of {len(homes)} pages: {homes}'
+            continue
+        yield from not_named(root, homes[0], [option for option in options_of(said) if option not in common])
+        name = os.path.basename(homes[0]).removesuffix('.1.rst')
+        if homes[0] != OVERVIEW and not re.search(rf'(?m)^\*\*{name}\*\*.*\n    .*``{command}``', overview):
+            yield f'headway(1) does not lead to {name}(1) for {command}'
+
+
+def dead_sections(root):
+    for path in tap.files_under(root, 'docs/man'):
+        text = ' '.join(tap.read(root, path).split())
+        for title, page in re.findall(r'"([^"]+)" in ``@docdir@/(.*?)``', text):
+            if f'# {title}\n' not in tap.read(root, f'docs/{page}'):
+                yield f'{path}: docs/{page} has no section "{title}"'
 
 
 def complete(root, *words):
@@ -84,11 +115,9 @@ def main(root, headway=None, headwayd=None):
     commands = commands_of(text)
     out.check('headway --help lists its commands', [] if {'pub', 'sub', 'buses'} <= set(commands) else [text])
     helps = {command: help_of(headway, command) for command in commands}
-    out.check('headway(1) has every option',
-              not_named(root, 'docs/man/headway.1.rst',
-                        sorted({*options_of(text), *(o for said in helps.values() for o in options_of(said))})))
-    manual = tap.read(root, 'docs/man/headway.1.rst')
-    out.check('headway(1) has every command', [c for c in commands if not re.search(rf'(?m)^``?{c}\b', manual)])
+    out.check('headway(1) has every common option', not_named(root, OVERVIEW, options_of(text)))
+    out.check('each command has a man page with its options', command_problems(root, options_of(text), helps))
+    out.check('each section that a man page cites is there', dead_sections(root))
     out.check('headwayd(8) has every option',
               not_named(root, 'docs/man/headwayd.8.rst', options_of(help_of(headwayd))))
     out.check('bash completion has every command and option', completion_problems(root, text, helps))
