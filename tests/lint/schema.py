@@ -1,6 +1,9 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""schema.py SOURCE-ROOT: the settings are valid, complete, bounded and described, and the documents list them all."""
+"""schema.py SOURCE-ROOT: the settings are valid, complete, bounded and described, and the documents list them all.
+
+The pages that docs/generate.py renews also match their sources.
+"""
 import os
 import re
 import subprocess
@@ -73,6 +76,8 @@ def main(root):
     out.check('docs/settings.md matches the schema',
               [] if pages['docs/settings.md'] == tap.read(root, 'docs/settings.md')
               else ['run "meson compile -C build renew-settings"'])
+    outdated = subprocess.check_output([sys.executable, 'docs/generate.py', '--check'], cwd=root, encoding='utf-8')
+    out.check('the generated pages match their sources', [f'{path}: run docs/generate.py' for path in outdated.split()])
     return out.finish()
 
 
