@@ -1,11 +1,10 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """The commands of docs/jobs.md, run as they stand there."""
-import pathlib
 import re
 
 import harness
-from shell_case import ROOT, ShellCase, blocks
+from shell_case import ShellCase, blocks
 from support import needs
 
 
@@ -21,9 +20,7 @@ class Jobs(ShellCase):
         return shell
 
     def test_the_first_commands_and_their_routes(self):
-        commands = re.search(
-            r"(?ms)^```sh\n(.*?)^```$", pathlib.Path(ROOT, "docs", "jobs.md").read_text("utf-8")
-        )[1]
+        (commands,) = blocks("docs/jobs.md", "Finding, awaiting and cancelling jobs")
         (routes,) = blocks("docs/http-api.md", "Jobs")
         self.script("resize.sh", 'echo "small-$(cat)"')
         shell = self.start(f"set -e\n{commands}echo end; wait")
@@ -64,16 +61,16 @@ class Jobs(ShellCase):
 
 class Keys(ShellCase):
     def test_a_key_outlasts_its_job(self):
-        commands = blocks("docs/idempotency.md", "Keys and jobs")[0]
+        commands = blocks("docs/jobs.md", "Keys and jobs")[0]
         self.assertEqual(self.run_shell(commands).split(), ["1", "42", "1"])
 
     def test_a_key_outlasts_a_failed_job(self):
-        commands = blocks("docs/idempotency.md", "Keys and jobs")[0]
+        commands = blocks("docs/jobs.md", "Keys and jobs")[0]
         failing = commands.replace("-- cat", "-- sh -c 'cat; exit 65' || true")
         self.assertEqual(self.run_shell(failing).split(), ["1", "42", "1"])
 
     def test_each_row_has_one_waiting_job(self):
-        output = self.run_shell(blocks("docs/idempotency.md", "One waiting job per row")[0])
+        output = self.run_shell(blocks("docs/jobs.md", "One waiting job per row")[0])
         self.assertCountEqual(
             re.findall(r"4\d: \w+ change", output), ["42: second change", "43: only change"]
         )

@@ -84,7 +84,7 @@ class Site(harness.Case):
 
     def test_the_search_keeps_the_name_of_an_option_together(self):
         found = self.search("--newest-only")
-        self.assertLessEqual({"groups", "headway-work.1"}, found)
+        self.assertLessEqual({"jobs", "headway-work.1"}, found)
         for name in found:
             self.assertIn("newest-only", (SITE / f"{name}.html").read_text("utf-8"), name)
 

@@ -185,14 +185,15 @@ class DurableTest(DurableCase):
 
     @needs("sqlite3", "/etc/machine-id")
     def test_the_commands_of_the_document_work(self) -> None:
-        """Runs docs/idempotency.md, values.md, durable.md and the first part of backups.md, except that the test stops and starts headwayd."""
+        """Runs the values and keys of docs/events.md, durable.md and the first part of backups.md, except that the test stops and starts headwayd."""
         state = ".local/state/headway/" + read_text("/etc/machine-id").strip()
         daemon = self.run_daemon(state=state)
         environment = {**os.environ, "HOME": self.folder, "DBUS_SESSION_BUS_ADDRESS": self.message_bus.address,
                        "PATH": ":".join([*(os.path.dirname(os.environ[name]) for name in ("HEADWAY", "HEADWAYD")), os.environ["PATH"]]),
                        "XDG_STATE_HOME": os.path.join(self.folder, ".local/state")}
         pages = "".join(read_text(os.path.join(os.path.dirname(__file__), "../../docs", name))
-                        for name in ("idempotency.md", "values.md", "durable.md", "backups.md")).partition("## The system instance")[0]
+                        for name in ("events.md", "durable.md", "backups.md"))
+        pages = pages[pages.index("## Retained values"):pages.index("## The system instance")]
         commands = "".join(re.findall(r"^```sh\n(.*?)^```$", pages, re.MULTILINE | re.DOTALL))
         output = ""
         for part in re.split(r"^systemctl --user (mask|unmask|start) .*headwayd\n", commands, flags=re.MULTILINE):
@@ -205,7 +206,7 @@ class DurableTest(DurableCase):
         self.assertEqual(len(re.findall(r'^1 .* sold .*\{"item": 7\}', output, re.MULTILINE)), 2, output)
         self.assertEqual(output.count("Blue in Green"), 2, output)
         self.assertRegex(output, r"oldest event 2.*\non the disk  1\d\d.bytes of 3.0.GiB, state ok\nstore limit  .*\nkept for     2592000 s")
-        self.assertRegex(output, r"\A1\n1\n")
+        self.assertRegex(output, r"Blue in Green.*\n1\n1\n1\n")  # the value that expires, and twice the event with a key
 
     @long(also_small=True)
     def test_a_backup_is_whole_while_others_publish(self) -> None:

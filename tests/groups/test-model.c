@@ -9,7 +9,7 @@
 #include "engine/groups/finished.h"
 #include "engine/groups/job.h"
 
-/* Drives two groups with random steps, and checks the four guarantees of docs/groups.md after each.
+/* Drives two groups with random steps, and checks the four guarantees of docs/jobs.md after each.
  * The model knows only what publishers and workers can know. Meanwhile commits fail, and a greedy
  * user stores all that it can, which must stay within the limits of memory and store. */
 

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Consumer groups with real programs: crashes, large backlogs, a full bus, and the examples of
-docs/groups.md.
+docs/jobs.md.
 
 With HEADWAY_LONG in the environment, the tests have their full size.
 """
@@ -280,7 +280,7 @@ class FullBusTest(GroupsCase):
 
 class ExamplesTest(GroupsCase):
     def block(self, language, start):
-        text = read_text(os.path.join(HERE, "..", "..", "docs", "groups.md"))
+        text = read_text(os.path.join(HERE, "..", "..", "docs", "jobs.md"))
         return re.search(
             rf"^```{language}\n({re.escape(start)}.*?)^```$", text, re.MULTILINE | re.DOTALL
         )[1]

@@ -148,7 +148,7 @@ class Desktop(unittest.TestCase):
             for name in UPower login1; do gdbus wait --system --timeout 50 org.freedesktop.$name; done""")
         cls.live_state = ["systemctl --user enable --now headway-bridge", "headway sub desktop power.battery --values --data"]
         cls.on_wake = ["headway work desktop on-wake system.wake --from=now --newest-only -- ./sync.sh"]
-        cls.queue = re.search(r"(?ms)^```sh\n(.*?)^```$", (SOURCE / "docs/groups.md").read_text())[1].splitlines()
+        cls.queue = re.search(r"(?ms)^```sh\n(.*?)^```$", (SOURCE / "docs/jobs.md").read_text())[1].splitlines()
 
     def shell(self, script):
         return self.machine.run(f"cd; export XDG_RUNTIME_DIR=/run/user/$(id -u)\n{script}", "alice")

@@ -141,7 +141,7 @@ class SessionTest(container.Case):
         )
 
     def test_5_a_logout_lets_the_job_finish_and_a_login_resumes(self):
-        with open(os.path.join(SOURCE, "docs", "groups.md"), encoding="utf-8") as file:
+        with open(os.path.join(SOURCE, "docs", "jobs.md"), encoding="utf-8") as file:
             install, uninstall = re.search(
                 r"^(.* --install .*)\n(.* --uninstall)$", file.read(), re.MULTILINE
             ).groups()

@@ -260,8 +260,8 @@ class ExamplesTest(TimedCase):
     def test_the_page(self):
         pages = "".join(
             read_text(os.path.join(HERE, "..", "..", "docs", name))
-            for name in ("values.md", "scheduled.md")
-        )
+            for name in ("events.md", "scheduled.md")
+        ).partition("## Retained values")[2]
         blocks = re.findall(r"^```sh\n(.*?)^```$", pages, re.M | re.S)
         env = {**self.env, "PATH": os.path.dirname(HEADWAY) + os.pathsep + self.env["PATH"]}
         done = subprocess.run(
