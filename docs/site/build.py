@@ -58,20 +58,14 @@ def example_page(name: Path) -> str:
 
 
 def table_of_contents(index: str) -> str:
-    """Each section of the index is a chapter, and so is each row of its table.
-
-    A page belongs to the first chapter that links to it.
-    """
+    """Each section of the index is a chapter, with the pages that it links to."""
     chapters: dict[str, list[str]] = {}
-    listed = set()
     chapter = ""
     for line in index.splitlines():
-        if start := re.match(r"## (.*)|\| (.*?) \|", line):
-            chapter = start[1] or start[2][0].upper() + start[2][1:]
+        if line.startswith("## "):
+            chapter = line.removeprefix("## ")
         for page in LINK.findall(line):
-            if page not in listed:
-                listed.add(page)
-                chapters.setdefault(chapter, []).append(page)
+            chapters.setdefault(chapter, []).append(page)
     return "".join(
         f"\n```{{toctree}}\n:hidden:\n:caption: {chapter}\n\n" + "\n".join(pages) + "\n```\n"
         for chapter, pages in chapters.items()

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The examples of docs/log-shippers.md, and the monitor of docs/troubleshooting.md."""
+"""The log shippers of docs/webhooks.md, and the monitor of docs/troubleshooting.md."""
 import json
 import pathlib
 import re
@@ -14,7 +14,7 @@ from shell_case import ShellCase, blocks
 from support import long, needs
 
 JOURNAL_REMOTE = "/lib/systemd/systemd-journal-remote"
-SETUP, DESTINATION, READER = blocks("docs/log-shippers.md", "syslog-ng")
+SETUP, DESTINATION, READER = blocks("docs/webhooks.md", "Logs from syslog-ng")
 
 
 def unpack(folder, *packages):
@@ -111,7 +111,7 @@ class Journal(ShipperCase):
         journalctl = f"{shutil.which('journalctl')} --directory={self.folder}/journal"
         self.script("bin/journalctl", f'exec {journalctl} "$@"')
         self.log("old")
-        (pipe,) = blocks("docs/log-shippers.md", "The journal")
+        (pipe,) = blocks("docs/webhooks.md", "Logs from the journal")
         self.start(f"export HEADWAY_TOKEN={self.token}\n{self.localize(pipe)}")
         # Nothing tells when journalctl has begun to follow.
         harness.wait_for(lambda: self.log("probe") or self.events(), "an event")

@@ -75,7 +75,7 @@ class Site(harness.Case):
 
     def test_the_search_finds_each_kind_of_page(self):
         for word, name in {
-            "syslog": "log-shippers",
+            "syslog": "webhooks",
             "RetireGate": "dbus-org.headway.Headway1.Bus",
             "fish": "headway.1",
             "httpx": "reference/python",
@@ -89,7 +89,7 @@ class Site(harness.Case):
             self.assertIn("newest-only", (SITE / f"{name}.html").read_text("utf-8"), name)
 
     def test_a_word_that_an_icon_has_too_is_highlighted(self):
-        page = self.open("live-page.html?highlight=dark")
+        page = self.open("monitoring.html?highlight=dark")
         page.wait_text("article .highlighted", "dark")
         self.assert_needs_nothing_else(page)
 

@@ -81,7 +81,7 @@ class ReferenceTest(DaemonCase):
 @needs("curl", "jq", "openssl")
 class WebhookTest(DaemonCase):
     def test_a_signed_webhook_reaches_the_worker_and_a_forged_one_does_not(self):
-        token = self.shell(example("webhooks.md", "token create") + "echo $TOKEN").split()[-1]
+        token = self.shell(example("webhooks.md", "create github") + "echo $TOKEN").split()[-1]
         url = (
             example("webhooks.md", "https://github")
             .strip()

@@ -246,7 +246,7 @@ class SenderTest(HttpsCase):
 
     @needs("wget")
     def test_each_sender_delivers_once(self):
-        self.token = self.shell(example("webhooks.md", "token create") + "echo $TOKEN").split()[-1]
+        self.token = self.shell(example("webhooks.md", "create github") + "echo $TOKEN").split()[-1]
         # The parameters that the sender adds, its body, the headers that the event has to keep, and
         # its other headers.
         senders = {
