@@ -256,13 +256,13 @@ class OnCluster(Flood):
 
 class FloodOnCluster(OnCluster):
     def query(self, part):
-        return self.database.first.sql(example("sql", part, page="streaming.md"))
+        return self.database.first.sql(example("sql", part, page="reference/cluster.md"))
 
     def bus_of(self, login):
         return asyncio.run(self.site.call(login, "list"))[0]["bus"]
 
     def list_largest_buses(self):
-        rows = (line.split("|") for line in self.query("headway.bus").splitlines())
+        rows = (line.split("|") for line in self.query("FROM headway.bus").splitlines())
         return {name: int(size) for name, size in rows}
 
     @needs(f"{servers.PROGRAMS}/initdb")

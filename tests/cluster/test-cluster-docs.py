@@ -29,9 +29,9 @@ class DocsTest(Case):
         cls.commands.append(moving)
         cls.single, cls.settings = re.findall(r"^\[headway\]\n(.*?)^```$", page, re.MULTILINE | re.DOTALL)
         cls.create_database = single
-        *cls.publishing, abandon, restored = re.findall(r"^```sql\n(.*?)^```$", page + read_text(f"{SOURCE}/docs/reference/cluster.md"),
-                                                        re.MULTILINE | re.DOTALL)
-        cls.statements = [abandon, restored]
+        sql = re.compile(r"^```sql\n(.*?)^```$", re.MULTILINE | re.DOTALL)
+        cls.publishing = sql.findall(page)
+        cls.statements = sql.findall(read_text(f"{SOURCE}/docs/reference/cluster.md"))
         for name, commands in ("first", first), ("second", second):
             cls.addClassCleanup(run, "pg_ctl", "stop", "--mode=immediate", "-D", f"{cls.files}/{name}", check=False)
             subprocess.run(["sh", "-ec", commands], cwd=cls.files, env={"PATH": f"{PROGRAMS}:/usr/bin"}, check=True,

@@ -40,6 +40,7 @@ async def main() -> None:
                 # A publisher waits as a whole when it is over a rate limit, so answers do not
                 # share one.
                 async with client.publisher(job.data["bus"]) as publisher:
+                    # Cancelling a job cancels its task, so no signal is needed.
                     await publisher.pipe(run, model(job.data["question"], asker.ask), join=0.05)
             except Exception as error:
                 # Any other error would return the job to the queue while the worker is stopping.
