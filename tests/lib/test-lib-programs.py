@@ -22,6 +22,19 @@ from lib_case import HEADWAYD, Case, main, topic_lines  # noqa: E402
 from support import faketime_library, needs  # noqa: E402
 from support.headwayd import start_headwayd  # noqa: E402
 
+# A child inherits the locks of GObject that another thread holds, as that of GDBus does while it
+# closes a connection. So this waits until no other thread has run between two looks.
+QUIET_FORK = """
+def look():
+    others = sorted(set(os.listdir('/proc/self/task')) - {str(os.getpid())})
+    try: return [line for task in others for line in open(f'/proc/self/task/{task}/status')
+                 if line.startswith(('State', 'voluntary_ctxt'))]
+    except OSError: return ['running']
+def quiet_fork():
+    while (seen := look()) != look() or 'running' in str(seen): time.sleep(0.001)
+    return os.fork()
+"""
+
 
 class Programs(Case):
     def test_sent_events_leave_while_the_program_blocks(self):
@@ -99,8 +112,8 @@ class Programs(Case):
             ),
             self.fail_during_a_call(
                 "None, None",
-                "client.close(); os.wait() if os.fork() else client.publish_async('b', 't', 1, "
-                "cancellable.cancel() or cancellable, None)",
+                f"exec({QUIET_FORK!r}); client.close(); os.wait() if quiet_fork() else "
+                "client.publish_async('b', 't', 1, cancellable.cancel() or cancellable, None)",
             ),
         ):
             self.assertEqual((program.wait_exit(), program.out), (0, []), program.err)
