@@ -10,6 +10,7 @@ import json
 import os
 import signal
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from daemon_harness import NO_RATES, Case, ask, main, wait_until
@@ -305,6 +306,19 @@ class FullStore(SpaceCase):
         waiting, lost = self.count_jobs("b")
         self.assertGreater(waiting, 32 * EVENTS_PER_MIB)
         self.assertGreater(lost, 0)
+
+    def test_a_lifted_bus_refuses_nothing_while_its_groups_release_a_trim(self) -> None:
+        """Two of these batches take a full store past the size at which it refuses."""
+        self.begin("store-max-bytes=64M")
+        self.create("b", LIFTED)
+        self.add_group("b")
+
+        def publish(_number: int) -> None:
+            self.call("POST", "/bus/b/events", BATCH * 3, Content_Type="application/x-ndjson")
+
+        with ThreadPoolExecutor(4) as pool:
+            list(pool.map(publish, range(40)))
+        wait_until(lambda: sum(self.count_jobs("b")) == 120 * EVENTS_PER_MIB, "the count of jobs")
 
     def test_no_other_bus_pays_while_the_jobs_of_a_trim_are_being_dropped(self) -> None:
         """Each trim passes more small jobs than the groups can examine in one turn."""
