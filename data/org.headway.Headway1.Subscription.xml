@@ -31,7 +31,7 @@
 
       - ``t`` id: 1 to 2^53-1, increasing within a bus; 0 for a notice
       - ``s`` topic: the dotted topic; empty for a notice
-      - ``s`` type: the event type, as on the ``event:`` line of an HTTP stream
+      - ``s`` type: the event type, as in the member ``type`` of its envelope
       - ``s`` principal: who the event was published for; empty for the system principal
       - ``x`` timestamp: when headwayd accepted the event, in microseconds since 1970-01-01 UTC
       - ``s`` data: the payload as it was published, JSON text in UTF-8; for a notice, the ``data`` member of its envelope
