@@ -25,7 +25,6 @@ typedef struct
   guint64 last_number;
   HwStoreState state;     /* as the logs know it */
   gint64 next_warning_us; /* that the file is full */
-  gint64 release_due_us;  /* by then, the groups should have released the rows of the last trim */
   HwTurns turns;
   GQueue writing;       /* HwTurnsEntry (owned): in the transaction that is under way */
   gboolean lacks_index; /* see HwTransaction */

@@ -307,19 +307,6 @@ class FullStore(SpaceCase):
         self.assertGreater(waiting, 32 * EVENTS_PER_MIB)
         self.assertGreater(lost, 0)
 
-    def test_a_lifted_bus_refuses_nothing_while_its_groups_release_a_trim(self) -> None:
-        """Two of these batches take a full store past the size at which it refuses."""
-        self.begin("store-max-bytes=64M")
-        self.create("b", LIFTED)
-        self.add_group("b")
-
-        def publish(_number: int) -> None:
-            self.call("POST", "/bus/b/events", BATCH * 3, Content_Type="application/x-ndjson")
-
-        with ThreadPoolExecutor(4) as pool:
-            list(pool.map(publish, range(40)))
-        wait_until(lambda: sum(self.count_jobs("b")) == 120 * EVENTS_PER_MIB, "the count of jobs")
-
     def test_no_other_bus_pays_while_the_jobs_of_a_trim_are_being_dropped(self) -> None:
         """Each trim passes more small jobs than the groups can examine in one turn."""
         batch = b'{"topic":"t","data":1}\n' * 4000
@@ -329,6 +316,38 @@ class FullStore(SpaceCase):
         self.add_group("b")
         while self.describe("b")["firstEventId"] < 150_000:
             self.call("POST", "/bus/b/events", batch, Content_Type="application/x-ndjson")
+        self.assert_whole("small")
+
+
+class Release(SpaceCase):
+    """A trim of a lifted bus frees space only when its groups have released their jobs."""
+
+    def flood(self, batches: int) -> None:
+        """Two such batches take a full store of 64 MiB past the size at which it refuses."""
+        events = [{"topic": "t", "data": "x" * 16000}] * (3 * EVENTS_PER_MIB)
+        self.create("b", LIFTED)
+        self.add_group("b")
+        with ThreadPoolExecutor(4) as pool:
+            list(pool.map(lambda _: self.call("POST", "/bus/b/events", events), range(batches)))
+
+    def test_no_publish_is_refused_in_the_meantime(self) -> None:
+        self.begin("store-max-bytes=64M")
+        self.flood(30)
+        wait_until(lambda: sum(self.count_jobs("b")) == 90 * EVENTS_PER_MIB, "the count of jobs")
+
+    def test_nor_after_the_trim_to_the_default_size(self) -> None:
+        self.begin("store-max-bytes=64M")
+        self.create("reserved", {**DURABLE, "keepBytes": 14 * MIB}, 13)
+        self.flood(24)
+        self.assert_whole("reserved")
+
+    def test_nor_after_a_start_with_a_lower_limit(self) -> None:
+        self.begin("store-max-bytes=80M")
+        self.create("small", DURABLE, 1)
+        self.flood(26)
+        self.daemon.stop(signal.SIGKILL)
+        self.begin("store-max-bytes=64M")
+        self.publish("small")
         self.assert_whole("small")
 
 
