@@ -338,7 +338,11 @@ class Release(SpaceCase):
     def test_nor_after_the_trim_to_the_default_size(self) -> None:
         self.begin("store-max-bytes=64M")
         self.create("reserved", {**DURABLE, "keepBytes": 14 * MIB}, 13)
+        self.create("small", DURABLE, 1)
         self.flood(24)
+        self.crash()
+        self.publish("small")
+        self.assert_whole("small")
         self.assert_whole("reserved")
 
     def test_nor_after_a_start_with_a_lower_limit(self) -> None:
