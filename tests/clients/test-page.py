@@ -628,8 +628,8 @@ class HistoryTest(PageCase):
         self.page.wait_text('#buses', 'durable')
         self.page.wait_text('#event-0', '#3000$')
         self.page.click('#older')
-        self.page.wait_text('#reach', '#2600$')
-        self.assertEqual(sum(map(int, re.findall(r'× (\d+)', self.page.text('#rows')))), 401)
+        self.page.wait_text('#reach', '#2601$')
+        self.assertEqual(sum(map(int, re.findall(r'× (\d+)', self.page.text('#rows')))), 400)
         local = time.strftime('%F %T', time.localtime(middle)) + f'{middle % 1 + 0.005:.3f}'[1:]
         for target, found in (('#700', 700), (local, 1501), ('1h', 1), ('2999', 2999)):
             self.page.click('#target')
