@@ -32,7 +32,7 @@ def parse_arguments():
     parser.add_argument('--output', help='folder for the results (BUILD/bench)')
     parser.add_argument('--rows', help='comma-separated row names, which may contain * and ?')
     parser.add_argument('--list', action='store_true', help='list the rows and exit')
-    parser.add_argument('--all', action='store_true', help='add the rows and contenders that no published figure or goal needs')
+    parser.add_argument('--all', action='store_true', help='add the rows and contenders that no published figure needs')
     parser.add_argument('--quick', action='store_true', help='a trial of one short round, at a tenth of the size')
     parser.add_argument('--minutes', type=float, help='after one round of each row, start no round later than this')
     parser.add_argument('--size', type=float, help='a trial with this fraction of the events in the history and backlog rows')
@@ -42,8 +42,6 @@ def parse_arguments():
     parser.add_argument('--docs', metavar='RESULTS', nargs='+', action='extend',
                         help='do not measure; write the figures of docs/performance.md and README.md from the results.json of one run, '
                              'or of several parts of the same commit, where a later part replaces the rows of an earlier one')
-    parser.add_argument('--update', action='store_true',
-                        help='with --docs, keep the figures and verdicts of the rows that the results lack; they must have every row with a new goal')
     arguments = parser.parse_args()
     for name in ('seconds', 'repetitions', 'minutes', 'size'):
         if getattr(arguments, name) is not None and getattr(arguments, name) <= 0:
@@ -182,23 +180,20 @@ def judge(goal, contenders):
 
 def shown_on_page(rows):
     """The rows that docs/performance.md takes figures from, each with only the contenders that it needs."""
-    import page  # pylint: disable=import-outside-toplevel
-    for row in rows:
-        names = row.contenders_of_goals() | page.contenders_shown(row.name)
-        if names:
-            yield dataclasses.replace(row, runs={name: run for name, run in row.runs.items() if name in names})
+    from figures import contenders_shown  # pylint: disable=import-outside-toplevel
+    return [row.narrowed(names) for row in rows if (names := contenders_shown(row.name))]
 
 
 def choose(rows, arguments):
-    if not arguments.all:
-        rows = list(shown_on_page(rows))
-    if arguments.rows is not None:
-        patterns = arguments.rows.split(',')
-        unknown = [p for p in patterns if not any(fnmatch.fnmatch(row.name, p) for row in rows)]
-        if unknown:
-            sys.exit(f'bench: no row {", ".join(unknown)}; --list names them, and --all adds more')
-        return [row for row in rows if any(fnmatch.fnmatch(row.name, p) for p in patterns)]
-    return rows
+    if arguments.rows is None:
+        return rows if arguments.all or arguments.list else shown_on_page(rows)
+    patterns = arguments.rows.split(',')
+    unknown = [p for p in patterns if not any(fnmatch.fnmatch(row.name, p) for row in rows)]
+    if unknown:
+        sys.exit(f'bench: no row {", ".join(unknown)}; --list names them')
+    named = [row for row in rows if any(fnmatch.fnmatch(row.name, p) for p in patterns)]
+    published = {} if arguments.all else {row.name: row for row in shown_on_page(named)}
+    return [published.get(row.name, row) for row in named]
 
 
 def read_results(path):
@@ -241,7 +236,7 @@ def main():
     import rows as all_of  # pylint: disable=import-outside-toplevel
     import versions  # pylint: disable=import-outside-toplevel
     if arguments.docs:
-        page.publish(ROOT, [read_results(path) for path in arguments.docs], list(shown_on_page(all_of.all_rows())), arguments.update)
+        page.publish(ROOT, [read_results(path) for path in arguments.docs], shown_on_page(all_of.all_rows()))
         return 0
     rows = choose(all_of.all_rows(), arguments)
     if arguments.list:

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""What many idle buses cost: the time of a start, processor time and memory."""
+"""What many idle buses cost: the time of a start, processor time and memory.
+
+A start lasts until the first publish is answered, and the memory is the growth of the resident size.
+"""
 
 import pathlib
 import socket

@@ -58,7 +58,7 @@ class Missing(Exception):
 
 
 class Unneeded(Missing):
-    """One of Redis and Valkey is not installed, but the other is."""
+    """An optional contender is absent, such as one of Redis and Valkey if the other is installed."""
 
 
 class Failed(Exception):

@@ -7,7 +7,7 @@ import sys
 import time
 from collections.abc import Iterable
 
-from contenders import PATIENCE, REDIS_CONFIG, Contender, Failed, Missing, OnBus, Redis, program
+from contenders import PATIENCE, REDIS_CONFIG, Contender, Failed, OnBus, Redis, Unneeded, program
 from durable import Durable, SyncedRedis
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support"))
@@ -76,7 +76,7 @@ class FormerHeadway(DefaultHeadway):
     def start(self) -> None:
         self.path = os.environ.get("HEADWAYD_FORMER", "")
         if not self.path:
-            raise Missing("HEADWAYD_FORMER does not name the headwayd of an earlier release")
+            raise Unneeded("HEADWAYD_FORMER does not name the headwayd of an earlier release")
         super().start()
 
 

@@ -2,8 +2,8 @@
 """What is measured, row by row, and what is wanted of it.
 
 A row has runs, by the name of a contender; a run is a function of a Scale that returns numbers by name. The runs of a row
-take turns, so that their ratios mean something. A goal compares what ran in the same round. Contenders that neither a goal nor
-the summary (page.py) needs run only with --all.
+take turns, so that their ratios mean something. A goal compares what ran in the same round. figures.py says which rows and
+contenders are published; the others run only with --rows or --all.
 """
 import dataclasses
 import functools
@@ -33,7 +33,7 @@ import topics
 import web
 from contenders import BareHttp, BareService, Failed, Headway, Nats, Nchan, RawSse, Redis, REDIS_KINDS, SERVER_CORE, generate, pinned, tool
 from defaults import Broker, DefaultHeadway, DefaultHeadwayOnDaemon, FormerHeadway, LocalRedis, LocalSyncedRedis
-from timed import HEADLINE_ROUNDS, Scale
+from timed import Scale
 
 MIB = 2**20
 # Of numbers that do not depend on how busy the machine is.
@@ -49,6 +49,11 @@ class Goal:
     limit: str
     unit: str = ''
 
+    def contenders(self):
+        names = set()
+        self.value(lambda name, _number: names.update([name] if isinstance(name, str) else name) or 1)
+        return names
+
 
 @dataclasses.dataclass
 class Row:
@@ -57,13 +62,12 @@ class Row:
     runs: dict[str, Callable[[Scale], dict]]
     columns: tuple[str, ...]  # the numbers that the table shows
     goals: list[Goal] = dataclasses.field(default_factory=list)
-    repetitions: int = 0  # 0: as the scale says, which a published row needs unless its figure says otherwise
+    repetitions: int = 0  # 0: as the scale says, which a published row needs
 
-    def contenders_of_goals(self):
-        names = set()
-        for goal in self.goals:
-            goal.value(lambda name, _number: names.update([name] if isinstance(name, str) else name) or 1)
-        return names
+    def narrowed(self, names):
+        """With only these contenders, and the goals that need no others."""
+        return dataclasses.replace(self, runs={name: run for name, run in self.runs.items() if name in names},
+                                   goals=[goal for goal in self.goals if goal.contenders() <= names])
 
 
 def fan(server, *arguments):
@@ -298,7 +302,7 @@ def cluster_job_rows():
     runs |= {f'{name}-job-load': lambda scale, name=name: cluster_jobs.rate_of_server(scale, name) for name in cluster_jobs.MACHINES}
     yield Row('cluster-jobs', '4 Node.js workers that do nothing, jobs of 100 B in batches, on two PostgreSQL servers', runs, (rate,),
               [Goal(f'Cluster jobs through {where} vs. the faster of pg-boss and Graphile Worker', ratio(rate, name, peers), '>= 1.2')
-               for name, where in (('leader', 'the leader'), ('other', 'another headwayd'))], HEADLINE_ROUNDS)
+               for name, where in (('leader', 'the leader'), ('other', 'another headwayd'))])
     yield Row('cluster-jobs-quiet', 'the wait of one job behind 100 000 of another customer, 4 workers with default settings',
               {name: lambda scale, name=name: cluster_jobs.quiet(scale, name) for name in cluster_jobs.WAITING}, ('wait_s',), repetitions=1)
     yield Row('cluster-jobs-killed', 'from kill -9 of a worker until its job runs again, with default settings',
@@ -406,16 +410,14 @@ def celery_rows():
 
     for name, acks_late, how in ('celery-tasks', False, ''), ('celery-tasks-late', True, ' with `task_acks_late`'):
         yield Row(name, f'a prefork worker of Celery{how}, tasks that do nothing', runs(celery_jobs.rate, acks_late), ('jobs_per_s',),
-                  [Goal(f'Celery tasks{how} on Headway vs. on Redis', ratio('jobs_per_s', 'headway', 'celery'), '>= 1.5')],
-                  0 if acks_late else HEADLINE_ROUNDS)
+                  [Goal(f'Celery tasks{how} on Headway vs. on Redis', ratio('jobs_per_s', 'headway', 'celery'), '>= 1.5')])
     yield Row('celery-delay', 'delay() of Celery from one thread, synced to disk', runs(celery_jobs.delay_rate), ('events_per_s',),
-              [Goal('`delay()` of Celery on Headway vs. on Redis', ratio('events_per_s', 'headway', 'celery'), '>= 1')], HEADLINE_ROUNDS)
+              [Goal('`delay()` of Celery on Headway vs. on Redis', ratio('events_per_s', 'headway', 'celery'), '>= 1')])
     yield Row('celery-get', 'delay().get() of Celery with an idle worker, synced to disk', runs(celery_jobs.round_trip), ('p50_us',),
               [Goal('Time of `delay().get()` on Headway vs. on Redis', ratio('p50_us', 'headway', 'celery'), '<= 1')])
     yield Row('celery-chord', 'a chord of 10 000 Celery tasks, from the call to its result, synced to disk', runs(celery_jobs.chord),
               ('wait_s',), [Goal('Time of a chord of 10 000 on Headway vs. on Redis', ratio('wait_s', 'headway', 'celery'), '<= 1')])
-    yield Row('celery-quiet', 'the wait of one Celery task behind 10 000 of another tenant', runs(celery_jobs.quiet_wait), ('wait_s',),
-              repetitions=1)
+    yield Row('celery-quiet', 'the wait of one Celery task behind 10 000 of another tenant', runs(celery_jobs.quiet_wait), ('wait_s',))
 
 
 def command_rows():
@@ -531,8 +533,7 @@ def node_rows():
                    for name in node_jobs.SYSTEMS}, ('jobs_per_s',),
                   [Goal(f'Jobs of a Node.js worker at a concurrency of {concurrency} vs. BullMQ',
                         ratio('jobs_per_s', 'headway', node_jobs.PEERS),
-                        '>= 1.3' if concurrency == 1 else '>= 1')],
-                  HEADLINE_ROUNDS if concurrency == 1 else 0)
+                        '>= 1.3' if concurrency == 1 else '>= 1')])
     yield Row('node-jobs-delay', 'from a publish in Node.js to the start of its handler',
               {name: lambda scale, name=name: node_jobs.delay(scale, name) for name in node_jobs.SYSTEMS}, ('p50_us', 'p99_us'))
 
@@ -568,7 +569,7 @@ def answer_rows():
                  for language, name in languages)])
     yield Row('answers-full', 'the same on buses and streams that drop an event for each new one', answers.RUNS_WITH_FULL_BUSES, columns,
               [Goal('Answers from Node.js on full buses, written for an event',
-                    lambda of: of('node', 'event_written_bytes'), f'<= {answers.EVENT_WRITTEN_BYTES_MAX}', 'B')], repetitions=1)
+                    lambda of: of('node', 'event_written_bytes'), f'<= {answers.EVENT_WRITTEN_BYTES_MAX}', 'B')])
     yield Row('answers-capacity', 'the most answers with a bus each, from one worker, of whose tokens 99 % arrive within 250 ms',
               answers_capacity.RUNS, ('answers', 'too_many', 'producer_cores', 'server_cores', 'generator_cores', 'reader_cores'),
               [Goal('Answers at once from Node.js vs. Redis or Valkey with a relay and joining',

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """test-bench.py BUILD-FOLDER: that the harness works; what it measures here is worth nothing."""
+import argparse
 import contextlib
 import json
 import os
@@ -20,6 +21,7 @@ sys.dont_write_bytecode = True
 import answers  # noqa: E402
 import answers_capacity  # noqa: E402
 import bench  # noqa: E402
+import figures  # noqa: E402
 import page  # noqa: E402
 import report  # noqa: E402
 import rows  # noqa: E402
@@ -220,44 +222,55 @@ def late_tokens_fail_a_probe(build: str) -> list[str]:
 
 def invented_results() -> dict:
     """Of all published rows. Every number is 7, so that some goals are met and some missed, but Valkey has 8."""
-    results = {'commit': 'a', 'machine': report.machine(), 'versions': defaultdict(lambda: '1.2'), 'rows': {}}
+    machine = {**report.machine(), 'file_system': 'ext4 with its journal'}
+    results = {'commit': 'a', 'machine': machine, 'versions': defaultdict(lambda: '1.2'), 'rows': {}}
     for row in bench.shown_on_page(rows.all_rows()):
-        numbers = {*row.columns, *(figure.number for figure in page.SUMMARY)}
+        numbers = {*row.columns, *(figure.number for figure in figures.FIGURES)}
         row.runs = {name: lambda scale, name=name: Sevens(dict.fromkeys(numbers, 8 if 'valkey' in name else 7), foreign_share=0)
                     for name in row.runs}
         results['rows'][row.name] = measure_row(row, rows.Scale(), False)
     return results
 
 
-def published(*parts: dict, update: dict | None = None) -> tuple[str, str]:
-    """The page and the README, or the refusal and nothing. @update is published after @parts."""
+def published(*parts: dict) -> tuple[str, str]:
+    """The page and the README, or the refusal and nothing."""
     root = os.path.dirname(os.path.dirname(HERE))
     with tempfile.TemporaryDirectory() as folder:
         os.mkdir(f'{folder}/docs')
         for name in ('README.md', 'docs/performance.md'):
             shutil.copy(f'{root}/{name}', f'{folder}/{name}')
         try:
-            page.publish(folder, list(parts), list(bench.shown_on_page(rows.all_rows())))
-            if update is not None:
-                page.publish(folder, [update], list(bench.shown_on_page(rows.all_rows())), is_update=True)
+            page.publish(folder, list(parts), bench.shown_on_page(rows.all_rows()))
         except SystemExit as refusal:
             return str(refusal), ''
         return tap.read(folder, 'docs/performance.md'), tap.read(folder, 'README.md')
 
 
 def the_page(_build):
-    results = invented_results()
-    text, readme = published(results)
-    line = '| Jobs, 4 workers in C, one at a time | 7.0 jobs/s{0} | Valkey 1.2: 8.0{1}; NATS JetStream 1.2: 7.0{0} | {2} |'
+    text, readme = published(invented_results())
+    lines = page.read_tables(text)
+    seven, eight = '7.0 jobs/s (7.0 to 7.0)', '8.0 jobs/s (8.0 to 8.0)'
     quote = '| A Node.js worker, one job at a time | 7.0 jobs/s | BullMQ 1.2 on Valkey 1.2: 8.0 jobs/s |'
-    n_prose = sum(not line.startswith('|') for line in text.splitlines())
-    delay = 'in Node.js, median; only Headway waits for the disk | 7.0 µs (7.0 to 7.0) | BullMQ 1.2 on Redis 1.2: 7.0 (7.0 to 7.0) |'
-    return (same((line.format(' (7.0 to 7.0)', ' (8.0 to 8.0)', '0.88 (0.88 to 0.88); 1.0 (1.0 to 1.0)') in text, quote in readme),
-                 (True, True)) +
-            same((delay in text, 'a killed worker runs again | 7.0 s | pg-boss 1.2: 7.0;' in text), (True, True)) +
-            same('a bus each, written to the disk for one event | 7.0 B (7.0 to 7.0) | Redis 1.2: 7.0 (7.0 to 7.0) |' in text, True) +
-            same('without an idempotency key | 7.0 B' in text, True) + same(max(n_prose, 143), 143) +
-            same([line[4:] for line in text.splitlines() if line.startswith('### ')], list(page.HEADINGS.values())))
+    return (same(lines['4 workers in C, one job at a time'][1:],
+                 [seven, f'Valkey 1.2: {eight}; NATS JetStream 1.2: {seven}', '0.88 (0.88 to 0.88); 1.0 (1.0 to 1.0)']) +
+            # The best peer has the highest rate, but the lowest time or size.
+            same(lines['From Node.js, median delay'][2], 'Redis 1.2: 7.0 µs (7.0 to 7.0)') +
+            same(lines['The same on full buses'][2], 'Redis 1.2: 7.0 bytes (7.0 to 7.0)') +
+            same((quote in readme, 'one run of commit a.' in text), (True, True)) +
+            same(len({figure.work for figure in figures.FIGURES}), len(figures.FIGURES)) +
+            same([line[4:] for line in text.splitlines() if line.startswith('### ')], list(figures.SECTIONS)))
+
+
+def a_plain_run_measures_only_what_is_published(_build: str) -> list[str]:
+    def choose(**options: object) -> dict[str, rows.Row]:
+        arguments = argparse.Namespace(**{'rows': None, 'all': False, 'list': False, **options})
+        return {row.name: row for row in bench.choose(rows.all_rows(), arguments)}
+
+    plain, named = choose(), choose(rows='cost-publish,stalled')
+    return (same(set(plain), {figure.row for figure in figures.FIGURES}) +
+            same((set(plain['publish-streamed'].runs), len(plain['publish-streamed'].goals)), ({'headway-lines', 'redis', 'valkey', 'nats'}, 2)) +
+            same([set(row.runs) for row in named.values()], [{'without', 'with'}, set(plain['cost-publish'].runs)]) +
+            same(len(choose(rows='publish-streamed', all=True)['publish-streamed'].goals), 3))
 
 
 def the_readme_quotes_the_page(_build: str) -> list[str]:
@@ -274,10 +287,10 @@ def the_readme_has_both_peers_of_publish(_build: str) -> list[str]:
     return same({work: lines[work][2] for work in wanted}, wanted)
 
 
-def a_headline_has_one_readable_unit(_build: str) -> list[str]:
-    return (same(page.with_unit(['35 000 µs', 'Redis 8.8.0: 2900'], 'µs'), ['35 ms', 'Redis 8.8.0: 2.9 ms']) +
-            same(page.with_unit(['3300 µs', 'Redis 8.8.0: 990'], 'µs'), ['3300 µs', 'Redis 8.8.0: 990 µs']) +
-            same(page.with_unit(['0.020 s', 'pg-boss 12: more than 70'], 's'), ['0.020 s', 'pg-boss 12: more than 70 s']))
+def a_time_has_a_readable_unit(_build: str) -> list[str]:
+    wanted = {((35_000, 990, 36_000), 'µs'): '35 ms (0.99 to 36)', ((990,), 'µs'): '990 µs (990 to 990)', ((0.03,), 's'): '30 ms (30 to 30)',
+              ((20,), 's'): '20 s (20 to 20)', ((0.5,), 'µs'): '0.50 µs (0.50 to 0.50)', ((12_000,), 'bytes'): '12 000 bytes (12 000 to 12 000)'}
+    return same({key: page.quantity(*key) for key in wanted}, wanted)
 
 
 def only_sound_results_are_published(_build: str) -> list[str]:
@@ -288,30 +301,15 @@ def only_sound_results_are_published(_build: str) -> list[str]:
         return {**whole, 'rows': {'jobs-1': {**whole['rows']['jobs-1'], **(row or {})}}, **changes}
 
     failed = whole['rows']['jobs-1']['contenders'] | {'redis': {'problem': 'it crashed'}}
-    few = {**whole, 'rows': {**whole['rows'], 'celery-delay': {**whole['rows']['celery-delay'], 'rounds': 14}}}
-    cases = {'at least 15': [few], '--rows=jobs-1': [first], '4 undisturbed rounds': [first, second({'rounds': 4})],
+    unjournaled = {**whole, 'machine': {**whole['machine'], 'file_system': 'ext4 without a journal'}}
+    cases = {'no journal': [unjournaled], '--rows=jobs-1': [first], '4 undisturbed rounds': [first, second({'rounds': 4})],
              'of 1.9 s': [first, second({'seconds': 1.9})],
              'trial': [first, second({'is_trial': True})], 'it crashed': [first, second({'contenders': failed})],
              'their commit': [first, second(commit='b')], 'their versions': [first, second(versions={'redis': '0.1'})],
-             'their machine': [first, second(machine={})], 'uncommitted': [{**first, 'commit': None}, second(commit=None)]}
+             'their machine': [first, second(machine={})], 'uncommitted': [{**whole, 'commit': None}]}
     refusals = {reason: published(*parts) for reason, parts in cases.items()}
     return ([f'no refusal with "{reason}"' for reason, (text, readme) in refusals.items() if readme or reason not in text] +
             same(published(second({'rounds': 4}), first, second()), published(whole)))
-
-
-def an_update_changes_only_its_rows(_build: str) -> list[str]:
-    old, new = invented_results(), invented_results()
-    changed = new['rows']['node-jobs-1']['contenders']['headway']
-    changed.update(median={**changed['median'], 'jobs_per_s': 70}, all=[{**each, 'jobs_per_s': 70} for each in changed['all']])
-    new['rows']['cluster-jobs-killed']['contenders']['pg-boss']['median']['gave_up'] = 1
-    update = {**new, 'commit': 'b', 'rows': {name: new['rows'][name] for name in ('node-jobs-1', 'cluster-jobs-killed')}}
-    text, readme = published(old, update=update)
-    mixed, _ = published(old, update={**update, 'machine': {**old['machine'], 'cores': 99}})
-    moved = [work for work, cells in page.read_tables(mixed).items() if cells[-1] == 'B']
-    return (same((text, readme), published(new)) + same(('| 70 jobs/s |' in readme, 'pg-boss 1.2: more than 7.0' in text), (True, True)) +
-            same(('Machine B has 99 cores' in mixed, 'Machine B' in text), (True, False)) +
-            same(('| machine |' in mixed, '| machine |' in text), (True, False)) +
-            same(moved, [figure.work for figure in page.SUMMARY if figure.row in update['rows']]))
 
 
 def two_digits(_build: str) -> list[str]:
@@ -373,8 +371,8 @@ def arguments_that_mean_nothing(build):
 def main(build):
     out = tap.Tap()
     checks = [goals, peers_that_are_missing, dirty_runs, medians, goals_compare_what_ran_in_the_same_round, arguments_that_mean_nothing,
-              the_page, only_sound_results_are_published, an_update_changes_only_its_rows, two_digits,
-              the_readme_quotes_the_page, the_readme_has_both_peers_of_publish, a_headline_has_one_readable_unit,
+              the_page, only_sound_results_are_published, a_plain_run_measures_only_what_is_published, two_digits,
+              the_readme_quotes_the_page, the_readme_has_both_peers_of_publish, a_time_has_a_readable_unit,
               the_newest_redis_and_valkey_are_found,
               one_of_redis_and_valkey_is_enough, a_disturbed_round_is_replaced, the_threads_of_the_disk_are_no_disturbance,
               a_backlog_grows_until_it_lasts, answers_have_a_token_and_a_history, the_capacity_is_found_within_a_tenth,

@@ -12,7 +12,6 @@ Result = TypeVar("Result")
 
 # A published figure needs at least this many rounds of at least this length.
 ROUNDS = 5
-HEADLINE_ROUNDS = 15  # of the close comparisons with other job queues
 SECONDS = 2.0
 # A backlog is this much larger than the highest rate so far requires, so that few runs end too
 # early.

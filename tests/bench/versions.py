@@ -35,6 +35,7 @@ LABELS = {
     "redis-py": "redis-py {redis-py} on {broker}",
     "pgbench": "pgbench {PostgreSQL}",
     "shared": "one shared bus",
+    "alone": "without the flood",
     "pg-boss": "pg-boss {pg-boss}",
     "graphile-worker": "Graphile Worker {graphile-worker}",
     "bullmq-redis": "BullMQ {bullmq} on Redis {redis}",
