@@ -3,7 +3,7 @@
 # bench.sh [--no-tests] [--quick] [--rows NAMES] [--all] [--help]
 #
 # Builds Headway and runs the benchmark, with the options of tests/bench/bench.py. Measuring everything that is published
-# takes up to two hours. Keep the machine idle: a run that other processes disturb is repeated or left out.
+# takes about an hour. Keep the machine idle: a run that other processes disturb is repeated or left out.
 # Without options, it first runs the tests that have bounds on time (tests/timing.py); --no-tests only skips those.
 set -euo pipefail
 cd "$(dirname "$0")/.."

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Measures Headway beside its peers and the physical limits, and compares the results with its goals.
 
-docs/performance.md describes the method. Without options, it measures everything that is published, in up to two hours.
+docs/performance.md describes the method. Without options, it measures everything that is published, in about an hour.
 Writes results.json, report.txt and growth.svg. Exits with 1 if a goal is missed, and with 130 if it was interrupted.
 """
 import argparse
