@@ -7,7 +7,6 @@ Writes results.json, report.txt and growth.svg. Exits with 1 if a goal is missed
 """
 import argparse
 import contextlib
-import dataclasses
 import fnmatch
 import json
 import math

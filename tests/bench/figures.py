@@ -237,7 +237,7 @@ CLUSTERS = [
     *(
         Figure(work, "cluster-answers", number, ["shared-200"], ours="own-200")
         for work, number in (
-            ("200 users who stream across two machines, a bus each, median delay", "p50_ms"),
+            ("200 users who stream through two daemons, a bus each, median delay", "p50_ms"),
             ("The same, 99th percentile", "p99_ms"),
         )
     ),

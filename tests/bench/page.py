@@ -75,11 +75,13 @@ def describe_figure(results: Results, figure: Figure) -> list[str]:
         return name, [numbers[figure.number] for numbers in contenders[name]["all"]]
 
     _, ours = rounds_of(figure.ours)
+    # Rounding never turns a loss into a tie.
+    lead = ">= 1" if unit.endswith("/s") else "<= 1"
     peers, ratios = [], []
     for name, theirs in map(rounds_of, figure.peers):
         peers.append(f'{label(name, results["versions"])}: {quantity(theirs, unit)}')
         quotients = [own / other for own, other in zip(ours, theirs)]
-        ratios.append(f'{two_digits(statistics.median(quotients), ">= 1")} {range_text(quotients)}')
+        ratios.append(f"{two_digits(statistics.median(quotients), lead)} {range_text(quotients)}")
     return [figure.work, quantity(ours, unit), "; ".join(peers), "; ".join(ratios)]
 
 
