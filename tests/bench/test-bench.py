@@ -258,7 +258,7 @@ def the_page(_build):
             same(lines['The same on full buses'][2], 'Redis 1.2: 7.0 bytes (7.0 to 7.0)') +
             same((quote in readme, 'one run of commit a.' in text), (True, True)) +
             same(len({figure.work for figure in figures.FIGURES}), len(figures.FIGURES)) +
-            same([line[4:] for line in text.splitlines() if line.startswith('### ')], list(figures.SECTIONS)))
+            same([line[4:] for line in text.partition('<!-- end')[0].splitlines() if line.startswith('### ')], list(figures.SECTIONS)))
 
 
 def a_plain_run_measures_only_what_is_published(_build: str) -> list[str]:
