@@ -101,6 +101,11 @@ class Workers(Case):
         self.client("app.control.pool_grow(1)")
         assert_held(8)
         self.await_runs(2)
+        # A task whose start the prefork pool has not yet noted would run twice, and delay the stop.
+        self.client(
+            """while len(app.control.inspect(['w1@test'], 20).active()['w1@test']) < 2:
+                pass"""
+        )
         worker.process.terminate()
         wait_for(lambda: self.group("idle")["workers"] == 0, "the stop")
         self.touch("go")
