@@ -338,6 +338,7 @@ class ConditionTest(GroupCase):
                 self.assertEqual(sorted(statuses), [201] + [412] * 7)
                 self.assertEqual(self.ask("GET", path)["attempts"], statuses.index(201) + 1)
 
+    @needs("curl")
     def test_the_example_of_the_manual_creates_only_once(self):
         self.ask("PUT", "/bus/builds", {}, 201)
         script = example("http-api.md", "-H 'If-None-Match")
