@@ -11,9 +11,10 @@ import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 EXAMPLES = ROOT / "docs/examples"
+# GCC 16 warns about the headers of Qt 6.4 unless they count as system headers.
 STRICT = """
 cc() { command cc -Wall -Werror "$@"; }
-c++() { command c++ -Wall -Wextra -Werror "$@"; }
+c++() { command c++ -Wall -Wextra -Werror "${@/#'-I/usr/include/'/-isystem/usr/include/}"; }
 go() { command go "$@"; [[ $1 != build ]] || command go vet; }
 export GOCACHE=$PWD/.cache GOPATH=$PWD/.go GOPROXY=off
 """
