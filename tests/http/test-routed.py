@@ -227,7 +227,8 @@ def a_random_run_with_reconnects_loses_nothing():
     """Whatever is cut wherever: over all connections every event came or was told as lost."""
     seed = random.randrange(2 ** 32)
     chance = random.Random(seed)
-    with Server("--set", "principal-bytes-per-second=0") as server:
+    # The reader can fall behind by all 760 events, and a full buffer would give it a gap.
+    with Server("--set", "principal-bytes-per-second=0", "--set", "route-budget-bytes=16777216") as server:
         server.create("b", ringSize=100000, ringMaxBytes=1 << 30)
         seen, last, published = set(), 0, 0
         stream = stall(server, "b", "?mode=routed", headers=[("Last-Event-ID", 0)])
