@@ -7,6 +7,8 @@ import os
 import select
 import signal
 import subprocess
+import sys
+import termios
 
 from cli_case import PATIENCE
 from program import Program
@@ -14,6 +16,10 @@ from run_case import HOLD, RunCase
 from unittest_tap import main
 
 PIECE_BYTES = 64 * 1024  # what `pub` reads at once
+
+
+def count_unread(file):
+    return int.from_bytes(fcntl.ioctl(file, termios.FIONREAD, bytes(4)), sys.byteorder)
 
 
 class PipelineCase(RunCase):
@@ -32,25 +38,35 @@ class InterruptedImport(PipelineCase):
         self.headway("create", "q", "--queue")
         self.headway("group", "create", "q", "g", "--type=other")
 
-    def interrupt(self, option, text, number=signal.SIGINT):
+    def open_input(self, text, is_pipe):
+        """A pipe has all of the text in its buffer, and its writer stays."""
+        if not is_pipe:
+            (self.home / "input").write_text(text)
+            return open("input", "rb")
+        reader, writer = os.pipe()
+        self.addCleanup(os.close, writer)
+        fcntl.fcntl(writer, fcntl.F_SETPIPE_SZ, 2 * PIECE_BYTES)
+        os.write(writer, text.encode())
+        return open(reader, "rb")
+
+    def interrupt(self, option, text, number=signal.SIGINT, is_pipe=False):
         """Returns the status, the number of published lines and the last message.
 
         The signal arrives after the first read, because the warning that no group takes the type
         waits for room in a full pipe."""
-        (self.home / "input").write_text(text)
         ours, theirs = os.pipe()
         os.write(theirs, b"\n" * fcntl.fcntl(theirs, fcntl.F_GETPIPE_SZ))
-        with open("input", "rb") as file, open(ours, encoding="utf-8") as errors:
+        with self.open_input(text, is_pipe) as file, open(ours, encoding="utf-8") as errors:
             streams = {"stdin": file, "stdout": subprocess.PIPE, "stderr": theirs}
             process = self.spawn("pub", "q", "t", option, **streams)
             os.close(theirs)
-            self.wait(lambda: os.lseek(file.fileno(), 0, os.SEEK_CUR) > 0)
+            self.wait(lambda: count_unread(file) < len(text))
             process.send_signal(number)
             message = errors.read().splitlines()[-1]
         return process.wait(PATIENCE), int(process.stdout.read().split()[1]), message
 
     def check_fails(self, outcome, n_published):
-        message = f"line {n_published + 1} and the rest of the file were not published"
+        message = f"line {n_published + 1} and the rest of the input were not published"
         self.assertEqual(outcome, (1, n_published, f"headway: interrupted; {message}"))
 
     def test_lines_that_were_not_read(self):
@@ -58,6 +74,12 @@ class InterruptedImport(PipelineCase):
         for option in "--lines", "--json-lines", "--ndjson":
             for number in signal.SIGINT, signal.SIGTERM:
                 self.check_fails(self.interrupt(option, line * 5, number), 4)
+
+    def test_lines_that_wait_in_a_pipe(self):
+        line = "1".ljust(PIECE_BYTES // 4 - 1) + "\n"
+        for number in signal.SIGINT, signal.SIGTERM:
+            self.check_fails(self.interrupt("--lines", line * 5, number, is_pipe=True), 4)
+            self.assertEqual(self.interrupt("--lines", line * 4, number, is_pipe=True)[:2], (0, 4))
 
     def test_a_last_line_without_a_newline(self):
         self.check_fails(self.interrupt("--lines", "a\nb"), 1)
@@ -127,6 +149,36 @@ class Ranges(PipelineCase):
         printed = self.headway("pub", "q", "t", "--lines", stdin=b"x\n" * 2).decode().strip()
         self.assertEqual(self.headway("cancel", "q", printed), b"2\n")
         self.assertEqual([job["id"] for job in self.jobs("q", "--state=cancelled")], [10, 11])
+
+
+class SeveralGroups(PipelineCase):
+    """Each event is a job in both groups, so the number of changed jobs can hide a wrong ID."""
+
+    def setUp(self):
+        super().setUp()
+        for group in "a", "b":
+            self.headway("group", "create", "q", group, "--attempts=1")
+        self.headway("pub", "q", "t", "--lines", stdin=b"x\n" * 4)
+
+    def test_cancel(self):
+        self.assertEqual(self.headway("cancel", "q", "1"), b"2\n")
+        self.assertEqual(self.headway("cancel", "q", "1", "2", status=1), b"2\n")
+        self.assertRegex(self.errors, r"found 1 of 2\)\n.*job 1 cannot be cancelled")
+        self.assertEqual(self.headway("cancel", "q", "3", "99", status=1), b"2\n")
+        self.assertIn('the last id of bus "q" is 4', self.errors)
+
+    def test_retry(self):
+        self.headway("cancel", "q", "1")
+        for group in "a", "b":
+            self.headway("work", "q", group, "--until-empty", "--", "false", status=1)
+        self.assertEqual(self.headway("retry", "q", "1", "2", status=1), b"2\n")
+        self.assertRegex(self.errors, r"found 1 of 2\)\n.*job 1 cannot be retried")
+        self.assertEqual(self.headway("retry", "q", "3", "4"), b"4\n")
+
+    def test_an_id_needs_a_job_in_only_one_group(self):
+        self.headway("cancel", "q", "1", "--group=a")
+        self.assertEqual(self.headway("cancel", "q", "1", "2"), b"3\n")
+        self.assertEqual(self.errors, "")
 
 
 class IgnoredSigchld(PipelineCase):

@@ -64,16 +64,17 @@ change (HwCli *cli, const Options *options, gboolean is_retry)
   g_auto (GVariantDict) any_state = G_VARIANT_DICT_INIT (options->selector);
   g_autofree const char **states = NULL;
   g_autoptr (GVariant) before = NULL;
+  g_autoptr (GError) list_error = NULL;
   g_autoptr (HwRunQueue) commands = NULL;
-  guint64 count = 0;
+  guint64 count = 0, n_found;
   gint64 correction = 0;
 
   g_variant_lookup (options->selector, "states", "^a&s", &states);
   g_variant_dict_remove (&any_state, "states");
-  /* Fetch the present states of the named jobs, to explain later why some were not changed. */
+  /* Fetch the present states of the named jobs, to tell later which of them were not changed. */
   if (options->ids->len > 0)
     before = headway_client_list_jobs (hw_cli_get_client (cli), bus,
-                                       g_variant_dict_end (&any_state), NULL, NULL);
+                                       g_variant_dict_end (&any_state), NULL, &list_error);
   if (!is_retry || hw_run_prepare_retry (cli, bus, options->selector, &correction, &error))
     count = (is_retry ? headway_client_retry_jobs
                       : headway_client_cancel_jobs) (hw_cli_get_client (cli), bus,
@@ -91,16 +92,19 @@ change (HwCli *cli, const Options *options, gboolean is_retry)
                             : g_dngettext (NULL, "job was cancelled", "jobs were cancelled",
                                            count)) != HW_CLI_EXIT_OK)
     return HW_CLI_EXIT_FAILED;
-  if (count >= MAX (options->ids->len, 1))
-    return HW_CLI_EXIT_OK;
-  if (count < options->ids->len)
+  n_found = hw_cli_jobs_count_changed_ids (before, is_retry, states, count);
+  if (n_found >= MAX (options->ids->len, 1))
+    return g_error_matches (list_error, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_JOB)
+             ? hw_cli_fail (list_error)
+             : HW_CLI_EXIT_OK;
+  if (n_found < options->ids->len)
     hw_cli_say (is_retry ? _ ("not every ID is a retrying or failed job (found %s of %u)")
                          : _ ("not every ID is an unfinished or failed job (found %s of %u)"),
-                HW_CLI_NUMBER (count), options->ids->len);
+                HW_CLI_NUMBER (n_found), options->ids->len);
   hw_cli_jobs_say_unchanged (before, is_retry, states);
   if (is_retry)
     hw_cli_groups_say_replaced (hw_cli_get_client (cli), options->words[0], options->group);
-  return count < options->ids->len ? HW_CLI_EXIT_FAILED : HW_CLI_EXIT_OK;
+  return n_found < options->ids->len ? HW_CLI_EXIT_FAILED : HW_CLI_EXIT_OK;
 }
 
 static int
