@@ -219,9 +219,9 @@ class Lines:
                 if is_writer_gone:
                     writer.process.stdin.close()
                 writer.process.send_signal(number)
-                self.assertEqual(writer.wait_exit(), 0)
+                self.assertEqual(writer.wait_exit(), 1)
                 self.assertRegex(writer.wait_lines(1)[0], r"\A(\d+)-\1 1\Z")
-                writer.wait_error("line 2 is incomplete and was not published")
+                writer.wait_error("line 2 and the rest of the input were not published")
 
 
 class DbusLines(Lines, Case):

@@ -175,6 +175,24 @@ class SeveralGroups(PipelineCase):
         self.assertRegex(self.errors, r"found 1 of 2\)\n.*job 1 cannot be retried")
         self.assertEqual(self.headway("retry", "q", "3", "4"), b"4\n")
 
+    def test_a_failed_job_that_a_newer_one_has_replaced(self):
+        for group in "a", "b":
+            self.headway("group", "create", "n", group, "--attempts=1", "--newest-only")
+        for topic in "x", "y":
+            self.headway("pub", "n", topic, "1")
+        for group in "a", "b":
+            self.headway("work", "n", group, "--until-empty", "--", "false", status=1)
+        self.headway("pub", "n", "x", "1")
+        self.assertEqual(self.headway("retry", "n", "1", "2", status=1), b"2\n")
+        self.assertRegex(self.errors, r"found 1 of 2\)\n.*job 1 cannot be retried")
+
+    def test_the_message_names_only_the_wrong_ids_and_their_groups(self):
+        self.headway("cancel", "q", "1")
+        self.headway("cancel", "q", "2", "--group=a")
+        self.headway("cancel", "q", "1", "2", status=1)
+        line = 'headway: job 1 cannot be cancelled in group "{}", where its state is cancelled'
+        self.assertEqual(self.errors.splitlines()[1:], [line.format("a"), line.format("b")])
+
     def test_an_id_needs_a_job_in_only_one_group(self):
         self.headway("cancel", "q", "1", "--group=a")
         self.assertEqual(self.headway("cancel", "q", "1", "2"), b"3\n")

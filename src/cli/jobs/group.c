@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "base/zone.h"
 #include "cli/dbus.h"
+#include "cli/jobs/changes.h"
 #include "cli/jobs/confirm.h"
 #include "cli/jobs/group-counts.h"
 #include "cli/jobs/group-options.h"
@@ -270,54 +271,6 @@ hw_cli_groups_append_summary (GVariant *groups, GString *text)
       append_rare_counts (text, group);
       if (hw_cli_dbus_get_number (group, "waiting") > 0)
         g_string_append_printf (text, _ ("; the oldest job has waited %s"), oldest);
-    }
-}
-
-static gboolean
-is_changeable (const char *state, gboolean is_retry, const char *const *states)
-{
-  const char *const retried[] = { "retrying", "failed", NULL };
-  const char *const cancelled[] = { "waiting", "running", "retrying", "failed", NULL };
-
-  return g_strv_contains (is_retry ? retried : cancelled, state) &&
-         (states == NULL || g_strv_contains (states, state));
-}
-
-guint64
-hw_cli_jobs_count_changed_ids (GVariant *jobs,
-                               gboolean is_retry,
-                               const char *const *states,
-                               guint64 n_changed)
-{
-  guint64 last_id = 0, n_ids = 0, n_jobs = 0;
-
-  for (gsize i = 0; jobs != NULL && i < g_variant_n_children (jobs); i++)
-    {
-      g_autoptr (GVariant) job = g_variant_get_child_value (jobs, i);
-      g_autofree char *state = hw_cli_dbus_dup_text (job, "state");
-
-      if (!is_changeable (state, is_retry, states))
-        continue;
-      n_jobs++;
-      n_ids += hw_cli_dbus_get_number (job, "id") != last_id;
-      last_id = hw_cli_dbus_get_number (job, "id");
-    }
-  /* A job can change its state after it was listed, so the list decides only where it has to. */
-  return n_jobs > n_ids ? MIN (n_ids, n_changed) : n_changed;
-}
-
-void
-hw_cli_jobs_say_unchanged (GVariant *jobs, gboolean is_retry, const char *const *states)
-{
-  for (gsize i = 0; jobs != NULL && i < g_variant_n_children (jobs); i++)
-    {
-      g_autoptr (GVariant) job = g_variant_get_child_value (jobs, i);
-      g_autofree char *state = hw_cli_dbus_dup_text (job, "state");
-
-      if (!is_changeable (state, is_retry, states))
-        hw_cli_say (is_retry ? _ ("job %s cannot be retried, because its state is %s")
-                             : _ ("job %s cannot be cancelled, because its state is %s"),
-                    HW_CLI_NUMBER (hw_cli_dbus_get_number (job, "id")), state);
     }
 }
 
@@ -650,7 +603,8 @@ settle_failed (const Request *request, gboolean is_retry)
     return HW_CLI_EXIT_FAILED;
   status = check_all_found (request, count);
   if (count < n_ids)
-    hw_cli_jobs_say_unchanged (before, TRUE, (const char *const[]){ "failed", NULL });
+    hw_cli_change_say_unchanged (&(HwCliChange){
+      .is_retry = TRUE, .states = (const char *const[]){ "failed", NULL }, .before = before });
   if (is_retry && count < MAX (n_ids, 1))
     hw_cli_groups_say_replaced (request->client, request->bus, request->group);
   return status;

@@ -26,19 +26,6 @@ void hw_cli_groups_say_replaced (HeadwayClient *client, const char *bus, const c
 /* Reports on standard error that @n_jobs unfinished jobs were deleted, unless it is 0. */
 void hw_cli_groups_say_deleted (guint64 n_jobs);
 
-/* Reports on standard error each of @jobs, (nullable), that cannot be retried because of its state,
- * or that cannot be cancelled if @is_retry is FALSE. @jobs is the `aa{sv}` of
- * headway_client_list_jobs(). @states: (nullable): the states that the request was limited to. */
-void hw_cli_jobs_say_unchanged (GVariant *jobs, gboolean is_retry, const char *const *states);
-
-/* Returns: the number of ids among the @n_changed jobs that a request has changed. That can be
- * lower, because an event is a job in each group. The other arguments are those of
- * hw_cli_jobs_say_unchanged(), and @jobs were listed before the request. */
-guint64 hw_cli_jobs_count_changed_ids (GVariant *jobs,
-                                       gboolean is_retry,
-                                       const char *const *states,
-                                       guint64 n_changed);
-
 /* Returns: (transfer full): an age in its two largest units, such as `3m20s`. */
 char *hw_cli_format_age (guint64 ms);
 

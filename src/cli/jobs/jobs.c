@@ -5,6 +5,7 @@
 #include "base/operations.h"
 #include "base/trees.h"
 #include "cli/dbus.h"
+#include "cli/jobs/changes.h"
 #include "cli/jobs/group.h"
 #include "cli/jobs/job-list.h"
 #include "cli/jobs/run/bell.h"
@@ -56,25 +57,54 @@ list (HwCli *cli, gpointer user_data)
 
 /* --- Changing -------------------------------------------------------------------------------- */
 
+/* Lists the selected jobs in all states. */
+static GVariant *
+list_selected (HwCli *cli, const Options *options, GError **error)
+{
+  g_auto (GVariantDict) selector = G_VARIANT_DICT_INIT (options->selector);
+
+  g_variant_dict_remove (&selector, "states");
+  return headway_client_list_jobs (hw_cli_get_client (cli), options->words[0],
+                                   g_variant_dict_end (&selector), NULL, error);
+}
+
+/* Checks that each ID is among the @count changed jobs. @before: (nullable): the result of
+ * list_selected() before the change. Returns the exit status. */
+static int
+check_ids (HwCli *cli, const Options *options, gboolean is_retry, GVariant *before, guint64 count)
+{
+  g_autofree const char **states = NULL;
+  g_autoptr (GVariant) after = before != NULL && count < g_variant_n_children (before)
+                                 ? list_selected (cli, options, NULL)
+                                 : NULL;
+  HwCliChange request = { .is_retry = is_retry, .before = before, .after = after };
+  guint64 n_found;
+
+  g_variant_lookup (options->selector, "states", "^a&s", &states);
+  request.states = states;
+  n_found = hw_cli_change_count_ids (&request, count);
+  if (n_found >= options->ids->len)
+    return HW_CLI_EXIT_OK;
+  hw_cli_say (is_retry ? _ ("not every ID is a retrying or failed job (found %s of %u)")
+                       : _ ("not every ID is an unfinished or failed job (found %s of %u)"),
+              HW_CLI_NUMBER (n_found), options->ids->len);
+  hw_cli_change_say_unchanged (&request);
+  return HW_CLI_EXIT_FAILED;
+}
+
 static int
 change (HwCli *cli, const Options *options, gboolean is_retry)
 {
   g_autoptr (GError) error = NULL;
-  const char *bus = options->words[0];
-  g_auto (GVariantDict) any_state = G_VARIANT_DICT_INIT (options->selector);
-  g_autofree const char **states = NULL;
-  g_autoptr (GVariant) before = NULL;
   g_autoptr (GError) list_error = NULL;
+  const char *bus = options->words[0];
+  g_autoptr (GVariant) before =
+               options->ids->len > 0 ? list_selected (cli, options, &list_error) : NULL;
   g_autoptr (HwRunQueue) commands = NULL;
-  guint64 count = 0, n_found;
+  guint64 count = 0;
   gint64 correction = 0;
+  int status;
 
-  g_variant_lookup (options->selector, "states", "^a&s", &states);
-  g_variant_dict_remove (&any_state, "states");
-  /* Fetch the present states of the named jobs, to tell later which of them were not changed. */
-  if (options->ids->len > 0)
-    before = headway_client_list_jobs (hw_cli_get_client (cli), bus,
-                                       g_variant_dict_end (&any_state), NULL, &list_error);
   if (!is_retry || hw_run_prepare_retry (cli, bus, options->selector, &correction, &error))
     count = (is_retry ? headway_client_retry_jobs
                       : headway_client_cancel_jobs) (hw_cli_get_client (cli), bus,
@@ -92,19 +122,12 @@ change (HwCli *cli, const Options *options, gboolean is_retry)
                             : g_dngettext (NULL, "job was cancelled", "jobs were cancelled",
                                            count)) != HW_CLI_EXIT_OK)
     return HW_CLI_EXIT_FAILED;
-  n_found = hw_cli_jobs_count_changed_ids (before, is_retry, states, count);
-  if (n_found >= MAX (options->ids->len, 1))
-    return g_error_matches (list_error, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_JOB)
-             ? hw_cli_fail (list_error)
-             : HW_CLI_EXIT_OK;
-  if (n_found < options->ids->len)
-    hw_cli_say (is_retry ? _ ("not every ID is a retrying or failed job (found %s of %u)")
-                         : _ ("not every ID is an unfinished or failed job (found %s of %u)"),
-                HW_CLI_NUMBER (n_found), options->ids->len);
-  hw_cli_jobs_say_unchanged (before, is_retry, states);
-  if (is_retry)
-    hw_cli_groups_say_replaced (hw_cli_get_client (cli), options->words[0], options->group);
-  return n_found < options->ids->len ? HW_CLI_EXIT_FAILED : HW_CLI_EXIT_OK;
+  if (g_error_matches (list_error, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_JOB))
+    return hw_cli_fail (list_error);
+  status = check_ids (cli, options, is_retry, before, count);
+  if (is_retry && (count == 0 || status != HW_CLI_EXIT_OK))
+    hw_cli_groups_say_replaced (hw_cli_get_client (cli), bus, options->group);
+  return status;
 }
 
 static int
