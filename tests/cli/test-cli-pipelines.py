@@ -184,7 +184,16 @@ class SeveralGroups(PipelineCase):
             self.headway("work", "n", group, "--until-empty", "--", "false", status=1)
         self.headway("pub", "n", "x", "1")
         self.assertEqual(self.headway("retry", "n", "1", "2", status=1), b"2\n")
-        self.assertRegex(self.errors, r"found 1 of 2\)\n.*job 1 cannot be retried")
+        self.assertRegex(self.errors, r"found 1 of 2\)\n.*--newest-only")
+
+    def test_a_delayed_command_counts_once(self):
+        done = self.queue("true")
+        self.headway("wait", done)
+        self.headway("group", "create", "run", "audit", "--from=now")
+        delayed = self.queue("--in=1h", "true")
+        self.wait(lambda: self.jobs("run", "--state=retrying"))
+        self.assertEqual(self.headway("retry", "run", done, delayed, status=1), b"1\n")
+        self.headway("wait", "run", delayed, "--group=headway-run")
 
     def test_the_message_names_only_the_wrong_ids_and_their_groups(self):
         self.headway("cancel", "q", "1")

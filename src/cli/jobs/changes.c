@@ -93,7 +93,7 @@ hw_cli_change_say_unchanged (const HwCliChange *self)
       gboolean has_several =
         (i > 0 && has_id_at (self->before, i - 1, id)) || has_id_at (self->before, i + 1, id);
 
-      if (g_hash_table_contains (ids, &id))
+      if (g_hash_table_contains (ids, &id) || is_suitable (self, job))
         continue;
       if (!has_several || *group == '\0')
         hw_cli_say (self->is_retry ? _ ("job %s cannot be retried, because its state is %s")

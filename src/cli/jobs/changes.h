@@ -19,7 +19,7 @@ typedef struct
 /* Returns: the number of ids among the @n_changed jobs that the request has changed. */
 guint64 hw_cli_change_count_ids (const HwCliChange *self, guint64 n_changed);
 
-/* Reports on standard error the jobs of each id that has none in a suitable state. */
+/* Reports on standard error the jobs in an unsuitable state, of the ids that were not changed. */
 void hw_cli_change_say_unchanged (const HwCliChange *self);
 
 G_END_DECLS

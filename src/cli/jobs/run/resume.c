@@ -144,7 +144,9 @@ hw_run_prepare_retry (
       for (gsize i = 0; i < n_jobs; i++)
         {
           g_autoptr (GVariant) listed = g_variant_get_child_value (jobs, i);
-          g_autoptr (HwRunJob) job = hw_run_queue_load_listed (queue, listed);
+          g_autoptr (HwRunJob) job = hw_cli_dbus_has_text (listed, "group", HW_RUN_GROUP)
+                                       ? hw_run_queue_load_listed (queue, listed)
+                                       : NULL;
 
           after_id = hw_cli_dbus_get_number (listed, "id");
           if (job != NULL && !prepare_job (listed, job, has_ids, &sum, error))
