@@ -83,7 +83,7 @@ class ImageTest(unittest.TestCase):
         self.shell("podman rm headway")
         self.start(run)
         page = (SOURCE / "docs/backups.md").read_text(encoding="utf-8")
-        save, restore = re.search(r"(?ms)^(\(umask.*?\n)(.*?)^```", page).groups()
+        save, restore = re.search(r"(?ms)^(\(umask 077; podman .*?\n)(.*?)^```", page).groups()
         self.start(f'cd "$FOLDER"; {save}podman exec headway headway pub exports t 8\n{restore}')
         self.assertEqual(
             self.shell("podman exec headway headway work exports g --until-empty -- cat"), "7"
