@@ -175,12 +175,12 @@ class Connections(Case):
         self.addCleanup(proxy.shutdown)
         closed = self.enterContext(socket.socket())
         closed.bind(("127.0.0.1", 0))
-        # GLib does not take this form of 127.0.0.1 for a loopback address.
-        address = f"--http=http://[::ffff:7f00:1]:{closed.getsockname()[1]}"
+        # The unspecified address leads to the loopback interface, but is no loopback address.
+        address = f"--http=http://[::]:{closed.getsockname()[1]}"
         for no_proxy, is_proxied in (
             ("::2", True),
-            ("a.example, ::ffff:7f00:1", False),
-            ("::ffff:0:0/96", False),
+            ("a.example, ::", False),
+            ("::/96", False),
             ("*", False),
         ):
             self.env.update(http_proxy=f"http://127.0.0.1:{proxy.server_port}", no_proxy=no_proxy)
