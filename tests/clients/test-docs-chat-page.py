@@ -169,10 +169,14 @@ class Scenarios:
         self.submit("1 push")
         self.decide("allow")
         self.ask_and_hold(20)
+        self.assertEqual(len(self.page.requests("/events")), 1)
+        # Firefox ends the stream as a navigation begins, so the old page can still reconnect.
+        self.page.load("about:blank")
+        n_earlier = len(self.page.requests("/events"))
         self.page.load(self.url)
         self.assert_states("Writing", "Done", "Writing")
         self.assertEqual(self.page.text("#requests"), "")
-        self.assertEqual(len(self.page.requests("/events")), 2)  # one for each load
+        self.assertEqual(len(self.page.requests("/events")), n_earlier + 1)
         self.press_stop()
         self.assert_states("Writing", "Done", "Stopped")
         self.release()

@@ -628,8 +628,9 @@ class HistoryTest(PageCase):
         self.page.wait_text('#buses', 'durable')
         self.page.wait_text('#event-0', '#3000$')
         self.page.click('#older')
-        self.page.wait_text('#reach', '#2601$')
-        self.assertEqual(sum(map(int, re.findall(r'× (\d+)', self.page.text('#rows')))), 400)
+        # The page loads one more if it has already found rare.one, which it does in the background.
+        self.page.wait_text('#reach', '#260[01]$')
+        self.assertEqual(sum(map(int, re.findall(r'× (\d+)', self.page.text('#rows')))), 3001 - int(self.page.text('#reach')[-4:]))
         local = time.strftime('%F %T', time.localtime(middle)) + f'{middle % 1 + 0.005:.3f}'[1:]
         for target, found in (('#700', 700), (local, 1501), ('1h', 1), ('2999', 2999)):
             self.page.click('#target')

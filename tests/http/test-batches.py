@@ -303,7 +303,8 @@ class UnreadTest(Case):
         refused = answers.pop()
         self.assertEqual(refused.status, 503)
         self.assertIn("unread answers", json.load(refused)["error"])
-        for answer in answers[:8]:
+        # In a slow run, headwayd may have closed the oldest connections for being idle.
+        for answer in answers[-8:]:
             self.assertEqual(len(read(answer)), 1024)
         self.assertEqual(self.send(body).status, 200)
 
