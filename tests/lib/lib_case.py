@@ -28,7 +28,8 @@ class Case(cli_case.Case):
         return "http+" + self.unix_url if self.http else "session"
 
     def python(self, *lines):
-        return self.launch(sys.executable, "-u", "-c", PYTHON + "\n".join(lines))
+        # Since version 3.12, Python warns about fork() in a process with threads.
+        return self.launch(sys.executable, "-u", "-Wignore:This process (pid=:DeprecationWarning", "-c", PYTHON + "\n".join(lines))
 
     def script(self, text):
         """Runs an indented Python program that has a `client` for the transport of this case."""

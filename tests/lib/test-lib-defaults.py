@@ -169,8 +169,6 @@ class PlacementOverHttp(Placement):
     def test_a_fork_during_the_lookup_leaves_both_processes_working(self, _):
         program = self.script(
             """
-            import warnings
-            warnings.simplefilter('ignore', DeprecationWarning)  # about fork() with threads
             subscription = Headway.Subscription(client=client, bus='b')
             client.publish_async('b', 'parent', 1)
             if os.fork() == 0:
