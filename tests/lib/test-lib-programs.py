@@ -182,8 +182,7 @@ class Programs(Case):
         ):
             program = self.script(
                 f"""
-                import multiprocessing, warnings
-                warnings.simplefilter('ignore', DeprecationWarning)  # about fork() with threads
+                import multiprocessing
                 kept = []
                 async def main():
                     own = Headway.Client(uri=client.uri)
@@ -250,8 +249,7 @@ class Programs(Case):
     def test_ctrl_c_and_multiprocessing_complete_asynchronous_publishes(self):
         program = self.script(
             """
-            import multiprocessing, warnings
-            warnings.simplefilter('ignore', DeprecationWarning)  # about fork() with threads
+            import multiprocessing
             def publish(bus):
                 own = Headway.Client(uri=client.uri)
                 for n in range(50): own.publish_async(bus, 't', n)
@@ -299,8 +297,7 @@ class Programs(Case):
     def test_a_child_completes_the_publishes_of_a_thread_that_outlasts_its_target(self):
         program = self.script(
             """
-            import multiprocessing, threading, warnings
-            warnings.simplefilter('ignore', DeprecationWarning)  # about fork() with threads
+            import multiprocessing, threading
             def publish_later():
                 threading.main_thread().join()
                 for n in range(50): client.publish_async('b', 't', n)
@@ -360,7 +357,6 @@ class Programs(Case):
             events.next()
             job = worker.next()
             for n in range(100): publisher.send('t', n)
-            import warnings; warnings.filterwarnings('ignore', '.*multi-threaded, use of fork')
             if os.fork() == 0:
                 for call in (lambda: client.publish('c', 't', 1), lambda: Headway.Client(uri=client.uri).publish('c', 't', 1),
                              lambda: (publisher.send('t', 1), client.uri.startswith('http') and publisher.flush()),

@@ -331,8 +331,6 @@ class Shortcut(ShortcutCase):
     def test_a_child_leaves_the_socket_to_its_parent(self):
         self.check(
             """
-            import warnings
-            warnings.simplefilter('ignore', DeprecationWarning)  # about fork() with threads
             warm()
             for data in '123':
                 client.publish_events_async('b', [Headway.Event.new('t', data)], None, None)
