@@ -627,10 +627,11 @@ class HistoryTest(PageCase):
         self.open_page()
         self.page.wait_text('#buses', 'durable')
         self.page.wait_text('#event-0', '#3000$')
+        # The page finds this quiet event in the background, and then loads one more event for it.
+        self.page.wait_text('#rows', 'rare.one')
         self.page.click('#older')
-        # The page loads one more if it has already found rare.one, which it does in the background.
-        self.page.wait_text('#reach', '#260[01]$')
-        self.assertEqual(sum(map(int, re.findall(r'× (\d+)', self.page.text('#rows')))), 3001 - int(self.page.text('#reach')[-4:]))
+        self.page.wait_text('#reach', '#2600$')
+        self.assertEqual(sum(map(int, re.findall(r'× (\d+)', self.page.text('#rows')))), 401)
         local = time.strftime('%F %T', time.localtime(middle)) + f'{middle % 1 + 0.005:.3f}'[1:]
         for target, found in (('#700', 700), (local, 1501), ('1h', 1), ('2999', 2999)):
             self.page.click('#target')
