@@ -4,6 +4,7 @@
 import json
 import subprocess
 
+from cli_case import PATIENCE
 from run_case import RunCase
 from unittest_tap import main
 
@@ -64,7 +65,11 @@ class Moving(RunCase):
     def is_past_close(self, *arguments):
         """Over HTTP, the command fails as long as the old bus of that name is being closed."""
         done = subprocess.run(
-            self.command(*arguments), env=self.env, capture_output=True, check=False
+            self.command(*arguments),
+            env=self.env,
+            capture_output=True,
+            timeout=3 * PATIENCE,
+            check=False,
         )
         if arguments[0].startswith("--http") and b"Closed:" in done.stderr:
             return False
