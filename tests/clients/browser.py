@@ -75,8 +75,9 @@ class Page:
         def advance():
             return self.run(f"document.activeElement.matches({selector!r})") or self.press("Tab")
 
-        # A list has hundreds of controls, and wait_for() pauses after each call.
-        harness.wait_for(lambda: any(advance() for _ in range(50)), f"the focus on {selector}")
+        # A list has hundreds of controls. One call passes them all, because on a busy machine that
+        # takes longer than wait_for() waits.
+        harness.wait_for(lambda: any(advance() for _ in range(500)), f"the focus on {selector}")
 
 
 class Browser:
