@@ -289,7 +289,8 @@ class Work(Case):
         worker = self.hold("--until-empty")
         worker.wait_lines(1)
         self.run_headway("close", "jobs")
-        self.run_headway("group", "create", "jobs", "g")
+        # Only over D-Bus does this wait until the old bus is gone.
+        self.run_headway("group", "create", "jobs", "g", plain=True)
         self.let_go()
         self.assertEqual(worker.wait_exit(), 1)
         worker.wait_error('bus "jobs" was closed')
