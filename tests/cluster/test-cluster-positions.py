@@ -29,6 +29,16 @@ from support import long, needs
 
 FOREIGN = "1@1a2b3c4d"
 CLUSTER_TAG = slice(3, 5)
+# headwayd waits for a lock only briefly, so the database itself has to notice that, and to commit
+# without the delay of a sync.
+AWAIT_WAITER = """
+    SET LOCAL synchronous_commit = off;
+    DO $$ BEGIN
+      WHILE NOT EXISTS (SELECT FROM pg_locks WHERE NOT granted) LOOP
+        ASSERT clock_timestamp() < now() + interval '60 s';
+        PERFORM pg_sleep(0.001);
+      END LOOP;
+    END $$"""
 
 
 def read_last_position(stream):
@@ -47,14 +57,15 @@ class PositionCase(ClusterCase):
         return Machine(self, name, f"cluster='{self.servers.address()}'\nauto-create-buses=false\n")
 
     @contextlib.contextmanager
-    def transaction(self, statement):
+    def transaction(self, statement, last=""):
+        """The statements @last run just before the commit."""
         command = [f"{PROGRAMS}/psql", "-XqAt", self.servers.first.address()]
         with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as psql:
             psql.stdin.write(f"BEGIN; {statement}; SELECT 1;\n".encode())
             psql.stdin.flush()
             psql.stdout.readline()
             yield
-            psql.stdin.write(b"COMMIT;\n")
+            psql.stdin.write(f"{last}; COMMIT;\n".encode())
 
     def fill(self, machine):
         """Publishes three events, and returns the position behind the first."""
@@ -309,11 +320,10 @@ class WaitingTest(PositionCase):
         self.fill(a)
         a.stop()
         join = self.enterContext(contextlib.closing(b.daemon.http()))
-        with self.transaction("UPDATE headway.bus SET state = 'closed' WHERE name = 'jobs'"):
+        close = "UPDATE headway.bus SET state = 'closed' WHERE name = 'jobs'"
+        with self.transaction(close, last=AWAIT_WAITER):
             headers = {"Content-Type": "application/json"}
             join.request("PUT", "/bus/jobs", '{"storage": "cluster"}', headers)
-            waits = "SELECT pid FROM pg_stat_activity WHERE wait_event_type = 'Lock'"
-            wait_until(lambda: self.sql(waits), "the join")
         self.assertEqual(join.getresponse().status, 201)
         b.post({})
         self.assertEqual(tell(frames, 1), ["restart"])
