@@ -10,7 +10,7 @@ import subprocess
 from unittest import mock
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
-COMMITS = {"0.10.0": "b77a15c0"}
+COMMITS = {"0.10.0": "b77a15c0", "0.11.0": "9307ce50"}
 BUILD = """git -C "$1" archive "$2" | tar -x
 meson setup build -Doptimization=0 -Ddebug=false -Dtests=false -Ddocs=disabled -Dintrospection=disabled
 meson compile -C build programs
