@@ -331,6 +331,7 @@ class Formats(RestoreCase):
             "format-3/headway.db",
             "format-5/headway.db.gz",
             "release-0.10.0/headway.db.gz",
+            "release-0.11.0/headway.db.gz",
         ):
             with self.subTest(name):
                 content = (STATES / name).read_bytes()

@@ -18,6 +18,16 @@ from support import faketime_library, needs
 from timing import stretched
 
 STATES = pathlib.Path(__file__).parent / "state"
+NEXT_DAY = {
+    "LD_PRELOAD": faketime_library(),
+    "TZ": "UTC",
+    "FAKETIME": "@2100-01-02 12:00:00",
+    "FAKETIME_DONT_FAKE_MONOTONIC": "1",
+}
+
+
+def to_ms(text):
+    return datetime.datetime.fromisoformat(text).timestamp() * 1000
 
 
 class FixtureCase(ReleaseChecks, Case):
@@ -49,6 +59,7 @@ class UpgradeTest(FixtureCase):
         "lossy/groups/g": [1, 2, 3, 4, *range(14, 31)],
         "ungrouped/groups/new": [1, 2, 3],
     }
+    reported_reason = "bad"
 
     def test_everything_loads_and_survives_a_restart(self):
         for _ in range(2):
@@ -90,7 +101,7 @@ class UpgradeTest(FixtureCase):
             ],
             [
                 ("job_done", "job.a", "ok", None),
-                ("job_failed", "job.b", None, "bad"),
+                ("job_failed", "job.b", None, self.reported_reason),
                 ("job_cancelled", "job.c", None, None),
             ],
         )
@@ -108,14 +119,7 @@ class UpgradeTest(FixtureCase):
 class ClockTest(FixtureCase):
     def setUp(self):
         super().setUp()
-        self.daemon = self.run_daemon(
-            env={
-                "LD_PRELOAD": faketime_library(),
-                "TZ": "UTC",
-                "FAKETIME": "@2100-01-02 12:00:00",
-                "FAKETIME_DONT_FAKE_MONOTONIC": "1",
-            }
-        )
+        self.daemon = self.run_daemon(env=NEXT_DAY)
 
     def test_timers_run_out(self):
         wait_until(lambda: len(self.read_log("timed", 3)) >= 5, "the due events")
@@ -161,9 +165,6 @@ class Clock05Test(ClockTest):
         self.assertIn((3, "a", 1), self.work_off("urgent/groups/g"))
 
     def test_a_calendar_event_recurs_in_its_zone(self):
-        def to_ms(text):
-            return datetime.datetime.fromisoformat(text).timestamp() * 1000
-
         def list_times():
             return [each["at"] for each in self.call("GET", "calendar/scheduled")["events"]]
 
@@ -477,6 +478,164 @@ class Killed11Test(FixtureCase):
                 answer = self.repeat(bus, "answer.3", "3", Prefer="chained-keys")
                 self.assertEqual(answer, {"id": 3, "duplicate": True})
             self.daemon.close()
+
+
+class Checks011:
+    """For what 0.11.0 and later have left both after a clean stop and after SIGKILL."""
+
+    def ask(self, method, path, body=None, **headers):
+        """Returns the status and the answer, which can be an error."""
+        with contextlib.closing(self.daemon.http()) as connection:
+            return ask(connection, method, f"/bus/{path}", body, **headers)
+
+    def assert_has(self, path, **members):
+        self.assertEqual(narrow(self.call("GET", path), members), members, path)
+
+    def authorize(self, name):
+        return {"Authorization": f"Bearer {self.saved['tokens'][name]}"}
+
+    def list_jobs(self, bus):
+        """Returns the data and the state of each job."""
+        ids = "&".join(f"id={event['id']}" for event in self.read_log(bus, 0))
+        jobs = self.call("GET", f"{bus}/jobs?{ids}")["jobs"]
+        return [(job["event"]["data"], job["state"]) for job in jobs]
+
+    def take_loss(self, group):
+        """Returns how many lost jobs a worker is told of, and whether more may be lost."""
+        answer = self.call("POST", f"{group}/take", {"waitMs": 0})
+        return answer["lost"], answer.get("lostUnknown", False)
+
+    def test_a_worker_is_told_of_a_loss_only_if_none_was_told_before(self):
+        self.daemon = self.run_daemon()
+        for group, count in ("told", 0), ("untold", 9), ("untold", 0):
+            self.assertEqual(self.take_loss(f"losses/groups/{group}"), (count, False), group)
+            self.assert_has(f"losses/groups/{group}", lost=9, lostUnknown=False)
+
+    def test_a_loss_of_unknown_size_is_also_told_once(self):
+        self.daemon = self.run_daemon()
+        for group, is_told in ("told", False), ("untold", True), ("untold", False):
+            path = f"{self.bus_with_unknown_loss}/groups/{group}"
+            self.assertEqual(self.take_loss(path), (0, is_told), group)
+            self.assert_has(path, lostUnknown=True)
+
+    def test_a_discarded_job_is_counted_and_cannot_be_retried(self):
+        self.daemon = self.run_daemon()
+        self.assertEqual(
+            self.list_jobs("verdicts"),
+            [(1, "cancelled"), (2, "done"), (3, "cancelled"), (4, "failed")],
+        )
+        self.assert_has("verdicts/groups/g", done=2, discarded=1, cancelled=1, failed=1)
+        self.call("POST", "verdicts/groups/g/failed/retry", {"all": True})
+        last_id = self.call("GET", "verdicts")["lastEventId"]
+        self.assert_remaining_jobs("verdicts/groups/g", [last_id])
+
+    def test_a_deleted_group_returns_only_with_an_explicit_start(self):
+        self.daemon = self.run_daemon()
+        self.assertEqual(self.ask("PUT", "verdicts/groups/former", {})[1]["code"], "group_exists")
+        self.call("PUT", "verdicts/groups/former", {"from": "oldest"})
+        self.assertEqual(len(self.work_off("verdicts/groups/former")), 4)
+
+    def test_a_queue_keeps_a_topic_that_its_first_group_has_passed_over(self):
+        self.daemon = self.run_daemon()
+        self.assertEqual(self.list_jobs("passed"), [(1, "done"), (3, "waiting")])
+        self.assertEqual(self.publish_to("passed", "sms")[1]["code"], "invalid_topic")
+        self.call("PUT", "passed/groups/sms", {"topics": ["sms"]})
+        ids = [event["id"] for event in self.read_log("passed", 0)]
+        self.assert_remaining_jobs("passed/groups/mail", [ids[2]])
+        self.assert_remaining_jobs("passed/groups/sms", [ids[1], ids[3]])
+
+    def test_a_bus_that_became_durable_by_itself_leaves_no_options(self):
+        self.daemon = self.run_daemon()
+        self.assertEqual(len(self.work_off("promoted/groups/g")), 2)
+        for bus in "promoted", "reminded":
+            self.assert_has(bus, storage="durable", expireSeconds=7 * 86400)
+            self.call("DELETE", bus)
+            # A publish is refused while the bus is still closing.
+            wait_until(lambda: self.publish_to(bus)[0] == 200, "the next bus")
+            self.assert_has(bus, storage="memory")
+
+    def test_only_a_bus_that_a_publish_has_created_becomes_durable(self):
+        self.daemon = self.run_daemon()
+        for bus, storage in ("implicit", "durable"), ("checked", "memory"):
+            self.assert_has(bus, storage="memory")
+            self.call("PUT", f"{bus}/groups/g", {})
+            self.assert_has(bus, storage=storage)
+
+    def test_a_closed_queue_returns_without_its_group(self):
+        self.daemon = self.run_daemon()
+        last_id = int(self.saved["positions"]["shut"].partition("@")[0])
+        self.assertGreater(self.publish_to("shut")[1]["id"], last_id)
+        self.assert_has("shut", storage="durable", whenFull="refuse", keepBytes=2 << 20)
+        self.assertEqual(self.call("GET", "shut/groups"), [])
+
+    def test_a_guard_returns_under_its_derived_name(self):
+        self.daemon = self.run_daemon()
+        self.assertEqual(self.publish_to("checked", "order.new")[1]["reason"], "handler_gone")
+        command = [os.environ["HEADWAY"], "handle", "checked", "order.*", "--phase=pre"]
+        env = {**os.environ, "DBUS_SESSION_BUS_ADDRESS": self.message_bus.address}
+        # The name is derived from the command and its working directory.
+        guard = subprocess.Popen([*command, "--", "true"], env=env, cwd="/")
+        self.addCleanup(self.enterContext(guard).kill)
+        wait_until(lambda: self.publish_to("checked", "order.new")[0] == 200, "the guard")
+        (handler,) = self.client().bus("checked", "ListHandlers")[0]
+        self.assertEqual(handler["name"], self.saved["guard"])
+
+    def test_a_guard_of_a_closed_bus_denies_its_events(self):
+        self.daemon = self.run_daemon()
+        self.assertEqual(self.publish_to("vacant", "order.new")[1]["reason"], "handler_gone")
+        self.assertEqual(self.publish_to("vacant", "other")[0], 200)
+
+    def test_tokens_stay_valid_or_revoked(self):
+        self.daemon = self.run_daemon()
+        event = {"topic": "t", "data": 1}
+        self.assertEqual(
+            {
+                name: self.ask("POST", "hooks/events", event, **self.authorize(name))[0]
+                for name in self.saved["tokens"]
+            },
+            {"expiring": 200, "replaced": 401, "renewed": 200, "revoked": 401},
+        )
+
+    def test_each_kind_of_key_of_a_token_holds(self):
+        self.daemon = self.run_daemon()
+        token = self.authorize("expiring")
+        later = {"topic": "later", "data": 4, "key": "later", "delayMs": 86_400_000}
+        for path, body, headers in (
+            ("events", {"topic": "t", "data": 1}, {"Idempotency_Key": "single"}),
+            ("topics/t?keyHeader=X-Delivery", 2, {"X_Delivery": "not a key"}),
+            ("events", [{"topic": "t", "data": 3}] * 2, {"Idempotency_Key": "batch"}),
+            ("events", later, {}),
+        ):
+            answer = self.call("POST", f"hooks/{path}", body, **headers, **token)
+            self.assertIn("duplicate", answer, body)
+        self.assertEqual([event["data"] for event in self.read_log("hooks", 0)], [1, 2, 3, 3])
+
+    @needs("libfaketime")
+    def test_scheduled_events_become_due(self):
+        self.daemon = self.run_daemon(env=NEXT_DAY)
+
+        def find_next_tick():
+            return self.call("GET", "periodic/scheduled")["events"][0]["at"]
+
+        wait_until(lambda: find_next_tick() == to_ms("2100-01-02T23:00Z"), "the next time")
+        for bus, topic in ("reminded", "reminder"), ("hooks", "later"):
+            wait_until(lambda: self.read_log(bus, 0)[-1]["topic"] == topic, topic)
+
+
+class Upgrade011Test(Checks011, Upgrade010Test):
+    fixture = STATES / "release-0.11.0"
+    first_id_of_late_buses = 8002
+    reported_reason = "error"
+    bus_with_unknown_loss = "crashed"
+
+
+class Clock011Test(Clock05Test):
+    fixture = STATES / "release-0.11.0"
+
+
+class Killed011Test(Checks011, Killed010Test):
+    fixture = STATES / "release-0.11.0-killed"
+    bus_with_unknown_loss = "restored"
 
 
 if __name__ == "__main__":
