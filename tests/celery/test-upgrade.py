@@ -157,9 +157,20 @@ class Upgrade09(Upgrade08):
     fixture = HERE / "release-0.9.0"
 
 
-@long(also_small=True)
+@long
 class Upgrade010(Upgrade09):
     fixture = HERE / "release-0.10.0"
+
+
+@long(also_small=True)
+class Upgrade011(Upgrade010):
+    fixture = HERE / "release-0.11.0"
+
+    def test_a_task_whose_process_has_died_stays_failed(self):
+        self.assertRegex(self.client("show(repr(find('died').result))"), "^WorkerLostError")
+        self.assertEqual(
+            [(job["group"], job["attempts"]) for job in self.jobs("failed")], [("deadly", 2)]
+        )
 
 
 @long

@@ -126,5 +126,9 @@ class Upgrade010(Upgrade09):
     fixture = HERE / "release-0.10.0.tar.gz"
 
 
+class Upgrade011(Upgrade010):
+    fixture = HERE / "release-0.11.0.tar.gz"
+
+
 if __name__ == "__main__":
     main()
