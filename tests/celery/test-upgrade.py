@@ -174,7 +174,7 @@ class Upgrade011(Upgrade010):
 
 
 @long
-@needs("release:0.10.0")
+@needs("release:0.11.0")
 class Deploy(Case):
     """Workers, publishers and headwayd of this release and the previous one."""
 
@@ -184,7 +184,7 @@ class Deploy(Case):
                     celery.chord([add.s(1, 1), fail.s(1)], total.s())(), add.apply_async([1, 2], countdown=0.5), orderly.delay()]
         show([repr(app.AsyncResult(result.id).get(100, propagate=False))[:12] for result in results])"""
     OUTCOME = ["3", "11175", "[3, [3, 4]]", 'ChordError("', "3", "2"]
-    release = "0.10.0"
+    release = "0.11.0"
 
     def setUp(self):
         super().setUp()

@@ -265,10 +265,10 @@ class Delays(Case):
 
 
 @long
-@needs("release:0.10.0")
+@needs("release:0.11.0")
 class PreviousRelease(Case):
     def assert_wakes(self, old_queue, new_queue):
-        package = releases.extract_python_package("0.10.0", self.folder)
+        package = releases.extract_python_package("0.11.0", self.folder)
         self.sleepy_worker("-Q", old_queue, PYTHONPATH=f"{self.folder}:{package}")
         self.sleepy_worker("-Q", new_queue)
         self.start_chord("[gated.s('go').set(queue='other')], collect.s()")

@@ -290,14 +290,14 @@ class Nice(CallerCase):
 
 @long
 @can_be_nicer
-@needs("release:0.10.0", "prlimit", "setpriv")
+@needs("release:0.11.0", "prlimit", "setpriv")
 class PreviousRelease(CallerCase):
     def run_old(self, *arguments):
         """Runs the command of the release with the nice value 19, which it cannot lower."""
         script = f"""build=$1; shift; export LD_LIBRARY_PATH=$build/src/lib
                      {UNPRIVILEGED} nice -n 39 "$build/src/cli/headway" run "$@"
                   """
-        return self.shell(script, build_release("0.10.0") / "build", *arguments)
+        return self.shell(script, build_release("0.11.0") / "build", *arguments)
 
     def test_its_worker_runs_new_commands(self):
         self.run_old("--queue=batch", "-j3", *HOLD, "old")

@@ -731,13 +731,13 @@ class Wear(DeferredCase):
 
 
 @long
-@needs("release:0.10.0")
+@needs("release:0.11.0")
 class Releases(DeferredCase):
     def test_crashes_at_random_before_and_after_an_upgrade(self):
         seed = int(os.environ.get("HEADWAY_SEED", time.time_ns()))
         diagnose(f"seed {seed}")
         dice = random.Random(seed)
-        with running_release("0.10.0"):
+        with running_release("0.11.0"):
             self.begin(12, keepBytes=MIB)
         for life in range(40):
             # Large events make b0 trim its history.
@@ -750,7 +750,7 @@ class Releases(DeferredCase):
                     self.publish(buses)
             killer.join()
             self.daemon.close()
-            with running_release("0.10.0") if life < 5 else contextlib.nullcontext():
+            with running_release("0.11.0") if life < 5 else contextlib.nullcontext():
                 self.launch()
             self.assertEqual(self.call("GET", "b0")["epoch"], self.epoch)
             answers = self.ask_all([self.request(bus, self.counts[bus]) for bus in buses])
