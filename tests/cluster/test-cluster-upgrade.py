@@ -240,42 +240,11 @@ class Upgrade07Test(Checks07, Upgrade06Test):
         self.assert_recovers(machine)
 
 
-class Upgrade010Test(Checks07, Upgrade06Test):
-    release, fixture = "0.10.0", "schema-11"
+class Checks010(Checks07):
+    """For the databases of 0.10.0 and later."""
 
     def list_expired(self):
         return self.sql("SELECT name FROM headway.bus WHERE has_expired ORDER BY name").split()
-
-    def test_a_user_who_cannot_migrate_is_refused_until_the_owner_does(self):
-        address = self.add_user("clerk")
-        self.sql("GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA headway TO clerk")
-        self.sql("REVOKE EXECUTE ON ALL FUNCTIONS IN SCHEMA headway FROM PUBLIC")
-        machine = self.machine("a", address)
-        self.assert_refused(machine, "run schema.sql")
-        self.assertEqual(self.run_file(SCRIPT).stderr, b"")
-        self.assert_recovers(machine)
-        self.join(machine)
-        self.assert_jobs_go_on()
-        self.sql("CREATE USER stranger")
-        granted = (
-            "SELECT count(*) FILTER (WHERE NOT has_function_privilege('clerk', oid, 'EXECUTE')),"
-            " count(*) FILTER (WHERE has_function_privilege('stranger', oid, 'EXECUTE'))"
-            " FROM pg_proc WHERE pronamespace = 'headway'::regnamespace"
-        )
-        self.assertEqual(self.sql(granted), "0|0")
-
-    def test_a_machine_before_that_release_holds_up_the_migration_and_is_then_locked_out(self):
-        """Such a machine has a session, and calls look() without arguments."""
-        session = self.open_session()
-        session("SELECT FROM headway.begin_session('old', 'old', NULL)")
-        session("SELECT FROM headway.look()")
-        session("UPDATE headway.session SET expires = 'infinity' WHERE id = 'old'")
-        machine = self.machine("a")
-        self.assert_refused(machine, "older than Headway 0.10; stop")
-        # The session now looks like one of 0.10.
-        self.sql("UPDATE headway.older_look SET looked = looked - interval '4 min'")
-        self.assert_recovers(machine)
-        self.assertIn("does not exist", session("SELECT FROM headway.look()"))
 
     def test_a_dump_does_not_hold_up_the_migration(self):
         tables = "SELECT string_agg('headway.' || tablename, ',') FROM pg_tables WHERE schemaname = 'headway'"
@@ -316,6 +285,41 @@ class Upgrade010Test(Checks07, Upgrade06Test):
         self.assertEqual(self.send_chained("chained", 4), {"id": 5, "duplicate": True})
         self.send_chained("chained", 0)
         self.assertEqual(self.send_chained("chained", 5), {"id": 6})
+
+
+class Upgrade010Test(Checks010, Upgrade06Test):
+    release, fixture = "0.10.0", "schema-11"
+
+    def test_a_user_who_cannot_migrate_is_refused_until_the_owner_does(self):
+        address = self.add_user("clerk")
+        self.sql("GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA headway TO clerk")
+        self.sql("REVOKE EXECUTE ON ALL FUNCTIONS IN SCHEMA headway FROM PUBLIC")
+        machine = self.machine("a", address)
+        self.assert_refused(machine, "run schema.sql")
+        self.assertEqual(self.run_file(SCRIPT).stderr, b"")
+        self.assert_recovers(machine)
+        self.join(machine)
+        self.assert_jobs_go_on()
+        self.sql("CREATE USER stranger")
+        granted = (
+            "SELECT count(*) FILTER (WHERE NOT has_function_privilege('clerk', oid, 'EXECUTE')),"
+            " count(*) FILTER (WHERE has_function_privilege('stranger', oid, 'EXECUTE'))"
+            " FROM pg_proc WHERE pronamespace = 'headway'::regnamespace"
+        )
+        self.assertEqual(self.sql(granted), "0|0")
+
+    def test_a_machine_before_that_release_holds_up_the_migration_and_is_then_locked_out(self):
+        """Such a machine has a session, and calls look() without arguments."""
+        session = self.open_session()
+        session("SELECT FROM headway.begin_session('old', 'old', NULL)")
+        session("SELECT FROM headway.look()")
+        session("UPDATE headway.session SET expires = 'infinity' WHERE id = 'old'")
+        machine = self.machine("a")
+        self.assert_refused(machine, "older than Headway 0.10; stop")
+        # The session now looks like one of 0.10.
+        self.sql("UPDATE headway.older_look SET looked = looked - interval '4 min'")
+        self.assert_recovers(machine)
+        self.assertIn("does not exist", session("SELECT FROM headway.look()"))
 
     @long
     @needs("release:0.10.0")
@@ -368,6 +372,48 @@ class Upgrade010Test(Checks07, Upgrade06Test):
         with running_release(self.release):
             self.join(self.machine("old"), ["talks"])
         self.assertEqual(self.find_ids("talks", "chat.3.*"), [9, 29, 43])
+
+
+class Upgrade011Test(Checks010, Upgrade06Test):
+    release, fixture = "0.11.0", "schema-12"
+    buses = *Upgrade06Test.buses, "lossy", "picky", "tokens"
+
+    def read_counters(self, group, *names):
+        answer = self.call("GET", group)
+        return [answer[name] for name in names]
+
+    def test_held_jobs_go_on_and_lost_ones_stay_counted(self):
+        self.join(self.machine("a"), ["lossy"])
+        self.call("POST", "lossy/groups/g/failed/retry", {"ids": [2]})
+        self.assertCountEqual(
+            [job[0] for job in self.work_off("lossy/groups/g")], [2, 3, 4, 8, 9, 10]
+        )
+        self.assertEqual(self.read_counters("lossy/groups/g", "done", "lost"), [7, 3])
+
+    def test_discarded_jobs_and_other_topics_do_not_run(self):
+        self.join(self.machine("a"), ["picky"])
+        self.assert_remaining_jobs("picky/groups/mail", [6])
+        self.assertEqual(self.read_counters("picky/groups/mail", "failed", "discarded"), [1, 1])
+
+    def test_a_deleted_group_is_remembered(self):
+        self.join(machine := self.machine("a"), ["picky"])
+        status, answer = machine.request("PUT", "/bus/picky/groups/old", {})
+        self.assertEqual((status, answer["code"]), (409, "group_exists"))
+
+    def test_scheduled_events_keep_their_tokens(self):
+        self.join(self.machine("a"), ["tokens"])
+        names = ["app", "web", "revoked"]
+        while names:
+            events = self.call("GET", "tokens/scheduled")["events"]
+            self.assertEqual([event["key"] for event in events], names)
+            answer = self.call("DELETE", f"tokens/scheduled?all=1&owner=token:{names.pop()}")
+            self.assertEqual(answer["count"], 1)
+
+    def test_a_closed_bus_returns_with_its_options(self):
+        settings = f"cluster='{self.servers.address()}'\nstorage='cluster'\n"
+        self.join(Machine(self, "a", settings), ["inbox"])
+        self.assertEqual(self.call("POST", "ended/events", {"topic": "t", "data": 2})["id"], 3)
+        self.assertEqual(self.call("GET", "ended")["keepSeconds"], 7 * DAY)
 
 
 class ExpiryCase(JobsCase):
