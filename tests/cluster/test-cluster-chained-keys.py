@@ -37,9 +37,9 @@ class Chains(ClusterCase):
         self.publish_in_turns(*self.pair())
 
     @long
-    @needs("release:0.10.0")
+    @needs("release:0.11.0")
     def test_a_chain_can_change_between_old_and_new_machines(self):
-        with running_release("0.10.0"):
+        with running_release("0.11.0"):
             old = self.machine("old").join()
         self.publish_in_turns(old, self.machine("new").join())
 

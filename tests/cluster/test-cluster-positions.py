@@ -225,11 +225,11 @@ class ResumptionTest(PositionCase):
         self.assertRegex(errors, "(?s)setting cluster.*--timeout expired")
 
     @long
-    @needs("release:0.10.0")
+    @needs("release:0.11.0")
     def test_an_older_command_resumes_from_an_older_machine(self):
-        with running_release("0.10.0"):
+        with running_release("0.11.0"):
             old = self.machine("a")
-        self.assert_command_fails_over(build_release("0.10.0") / "build/src/cli/headway", old)
+        self.assert_command_fails_over(build_release("0.11.0") / "build/src/cli/headway", old)
 
 
 class WaitingTest(PositionCase):

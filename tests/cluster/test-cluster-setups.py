@@ -287,8 +287,8 @@ class UpgradeTest(SetupCase):
     def test_schema_5_is_migrated_once(self) -> None:
         self.load_fixture()
         self.assert_has_the_fixture(self.machine("a"))
-        # Machines of the previous release insist on version 5.
-        self.assertEqual(self.sql("SELECT headway.version(), * FROM headway.revision"), "5|12|11")
+        # Machines of the previous release refuse a higher version.
+        self.assertEqual(self.sql("SELECT headway.version(), * FROM headway.revision"), "6|13|12")
         functions = self.sql(FUNCTIONS)
         self.machine("b").join()
         self.assertEqual(self.sql(FUNCTIONS), functions)
@@ -321,12 +321,12 @@ class UpgradeTest(SetupCase):
         self.assertIn(b"newer Headway", self.run_file(SCRIPT).stderr)
         self.machine("a").join().stop()
         self.assertEqual(self.sql(FUNCTIONS), functions)
-        self.sql("CREATE OR REPLACE FUNCTION headway.version() RETURNS int RETURN 6")
-        self.machine("c").join().stop()
         self.sql("CREATE OR REPLACE FUNCTION headway.version() RETURNS int RETURN 7")
+        self.machine("c").join().stop()
+        self.sql("CREATE OR REPLACE FUNCTION headway.version() RETURNS int RETURN 8")
         before = self.sql(f"SELECT ({FUNCTIONS}), xmin FROM headway.bus")
-        self.assertIn("version 7, from a newer Headway", self.refusal(self.machine("b")))
-        self.assertIn(b"has version 7", self.run_file(SCRIPT).stderr)
+        self.assertIn("version 8, from a newer Headway", self.refusal(self.machine("b")))
+        self.assertIn(b"has version 8", self.run_file(SCRIPT).stderr)
         self.assertEqual(self.sql(f"SELECT ({FUNCTIONS}), xmin FROM headway.bus"), before)
 
     def test_machines_that_start_together_create_one_schema(self) -> None:

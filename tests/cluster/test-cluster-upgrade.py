@@ -18,6 +18,8 @@ from release_case import ReleaseChecks
 from releases import running_release
 from support import long, needs
 
+TOO_OLD = 'machine "old" is older than Headway 0.11; stop'
+
 
 @long(also_small=True)
 class Checks(ReleaseChecks):
@@ -81,6 +83,22 @@ class Checks(ReleaseChecks):
         self.assertEqual(self.call("GET", "inbox")["storage"], "cluster")
         self.assertEqual(machine.request("GET", "/bus/missing")[0], 404)
         self.assert_migrated()
+
+    def begin_session(self):
+        """Returns a connection that has the session of the machine "old"."""
+        session = self.open_session()
+        session("SELECT FROM headway.begin_session('old', 'old', NULL)")
+        session("UPDATE headway.session SET expires = 'infinity' WHERE id = 'old'")
+        return session
+
+    def assert_holds_up_the_migration(self, session):
+        revision = self.sql("SELECT * FROM headway.revision")
+        machine = self.machine("a")
+        self.assert_refused(machine, TOO_OLD)
+        self.assertIn(TOO_OLD, self.run_file(SCRIPT).stderr.decode())
+        self.assertEqual(self.sql("SELECT * FROM headway.revision"), revision)
+        session("SELECT pg_advisory_unlock_all()")
+        self.assert_recovers(machine)
 
     def test_everything_loads_and_goes_on(self):
         self.join(self.machine("a"))
@@ -229,15 +247,7 @@ class Upgrade07Test(Checks07, Upgrade06Test):
         self.assert_migrated()
 
     def test_a_live_session_on_this_schema_holds_up_the_migration(self):
-        session = self.open_session()
-        session("SELECT FROM headway.begin_session('old', 'old', NULL)")
-        session("UPDATE headway.session SET expires = 'infinity' WHERE id = 'old'")
-        machine = self.machine("a")
-        self.assert_refused(machine, "older than Headway 0.10; stop")
-        self.assertIn(b"older than Headway 0.10", self.run_file(SCRIPT).stderr)
-        self.assertEqual(self.sql("SELECT tables FROM headway.revision"), "10")
-        session("SELECT pg_advisory_unlock_all()")
-        self.assert_recovers(machine)
+        self.assert_holds_up_the_migration(self.begin_session())
 
 
 class Checks010(Checks07):
@@ -245,6 +255,25 @@ class Checks010(Checks07):
 
     def list_expired(self):
         return self.sql("SELECT name FROM headway.bus WHERE has_expired ORDER BY name").split()
+
+    def test_a_user_who_cannot_migrate_is_refused_until_the_owner_does(self):
+        self.sql("SET client_min_messages = warning; DROP USER IF EXISTS clerk, stranger")
+        address = self.add_user("clerk")
+        self.sql("GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA headway TO clerk")
+        self.sql("REVOKE EXECUTE ON ALL FUNCTIONS IN SCHEMA headway FROM PUBLIC")
+        machine = self.machine("a", address)
+        self.assert_refused(machine, "run schema.sql")
+        self.assertEqual(self.run_file(SCRIPT).stderr, b"")
+        self.assert_recovers(machine)
+        self.join(machine)
+        self.assert_jobs_go_on()
+        self.sql("CREATE USER stranger")
+        granted = (
+            "SELECT count(*) FILTER (WHERE NOT has_function_privilege('clerk', oid, 'EXECUTE')),"
+            " count(*) FILTER (WHERE has_function_privilege('stranger', oid, 'EXECUTE'))"
+            " FROM pg_proc WHERE pronamespace = 'headway'::regnamespace"
+        )
+        self.assertEqual(self.sql(granted), "0|0")
 
     def test_a_dump_does_not_hold_up_the_migration(self):
         tables = "SELECT string_agg('headway.' || tablename, ',') FROM pg_tables WHERE schemaname = 'headway'"
@@ -288,90 +317,10 @@ class Checks010(Checks07):
 
 
 class Upgrade010Test(Checks010, Upgrade06Test):
-    release, fixture = "0.10.0", "schema-11"
+    fixture = "schema-11"
 
-    def test_a_user_who_cannot_migrate_is_refused_until_the_owner_does(self):
-        address = self.add_user("clerk")
-        self.sql("GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA headway TO clerk")
-        self.sql("REVOKE EXECUTE ON ALL FUNCTIONS IN SCHEMA headway FROM PUBLIC")
-        machine = self.machine("a", address)
-        self.assert_refused(machine, "run schema.sql")
-        self.assertEqual(self.run_file(SCRIPT).stderr, b"")
-        self.assert_recovers(machine)
-        self.join(machine)
-        self.assert_jobs_go_on()
-        self.sql("CREATE USER stranger")
-        granted = (
-            "SELECT count(*) FILTER (WHERE NOT has_function_privilege('clerk', oid, 'EXECUTE')),"
-            " count(*) FILTER (WHERE has_function_privilege('stranger', oid, 'EXECUTE'))"
-            " FROM pg_proc WHERE pronamespace = 'headway'::regnamespace"
-        )
-        self.assertEqual(self.sql(granted), "0|0")
-
-    def test_a_machine_before_that_release_holds_up_the_migration_and_is_then_locked_out(self):
-        """Such a machine has a session, and calls look() without arguments."""
-        session = self.open_session()
-        session("SELECT FROM headway.begin_session('old', 'old', NULL)")
-        session("SELECT FROM headway.look()")
-        session("UPDATE headway.session SET expires = 'infinity' WHERE id = 'old'")
-        machine = self.machine("a")
-        self.assert_refused(machine, "older than Headway 0.10; stop")
-        # The session now looks like one of 0.10.
-        self.sql("UPDATE headway.older_look SET looked = looked - interval '4 min'")
-        self.assert_recovers(machine)
-        self.assertIn("does not exist", session("SELECT FROM headway.look()"))
-
-    @long
-    @needs("release:0.10.0")
-    def test_a_machine_of_that_release_goes_on_beside_a_new_one(self):
-        with running_release(self.release):
-            old = self.machine("old")
-        self.join(old)
-        self.join(new := self.machine("new"))
-        # The migration can make the old machine reconnect, and so give up its buses.
-        new.stop()
-        self.join(old)
-        wait_until(lambda: self.call("GET", "timed").get("leader") == "old", "the old leader")
-        new.start()
-        self.join(new)
-        answer = new.request("POST", "/bus/timed/scheduled/advance", {"key": "once"})
-        self.assertEqual(answer, (200, {"count": 1}))
-        wait_until(lambda: self.find_ids("timed", "once") == [3], "the advanced event")
-        self.assert_migrated()
-        self.assert_remaining_jobs("states/groups/late", [13])
-        # It connects to the migrated schema too, and then sends its requests to the new leader.
-        old.stop()
-        wait_until(lambda: self.call("GET", "topics").get("leader") == "new", "the new leader")
-        with running_release(self.release):
-            old.start()
-        self.join(old)
-        self.assert_remaining_jobs("topics/groups/g", [7, 8, 11, 12, 13, 14, 15])
-        self.sql("SELECT headway.publish('topics', 't', '1')")
-        wait_until(lambda: self.call("GET", "topics")["lastEventId"] == 16, "the event from SQL")
-        self.assert_migrated()
-
-    @long
-    @needs("release:0.10.0")
-    def test_that_release_leads_again_after_a_new_one(self):
-        new = self.machine("new")
-        self.join(new)
-        self.assert_migrated()
-        new.stop()
-        with running_release(self.release):
-            self.join(self.machine("old"), [*self.buses, "ranked"])
-        self.assert_same_answers()
-        self.assert_priorities_hold()
-        self.assert_inbox_has_priorities()
-
-    @long
-    @needs("release:0.10.0")
-    def test_that_release_finds_new_rows_by_topic(self):
-        self.join(self.machine("new"), ["talks"])
-        for topic in "chat.3.word", "other":
-            self.call("POST", "talks/events", {"topic": topic, "data": 1})
-        with running_release(self.release):
-            self.join(self.machine("old"), ["talks"])
-        self.assertEqual(self.find_ids("talks", "chat.3.*"), [9, 29, 43])
+    def test_a_live_session_on_this_schema_holds_up_the_migration(self):
+        self.assert_holds_up_the_migration(self.begin_session())
 
 
 class Upgrade011Test(Checks010, Upgrade06Test):
@@ -415,6 +364,94 @@ class Upgrade011Test(Checks010, Upgrade06Test):
         self.assertEqual(self.call("POST", "ended/events", {"topic": "t", "data": 2})["id"], 3)
         self.assertEqual(self.call("GET", "ended")["keepSeconds"], 7 * DAY)
 
+    def test_a_session_without_a_protocol_holds_up_the_migration(self):
+        """A machine of 0.10 sets none."""
+        session = self.begin_session()
+        self.assertIn(b'machine "old" is not responding', self.run_file(SCRIPT).stderr)
+        self.assertEqual(session("SELECT headway.live_sessions()"), "{old}")
+        self.assert_holds_up_the_migration(session)
+
+    def test_a_session_with_the_protocol_of_that_release_does_not(self):
+        session = self.begin_session()
+        session("SET headway.protocol = 6")
+        with ThreadPoolExecutor() as pool:
+            script = pool.submit(self.run_file, SCRIPT)
+            wait_until(lambda: session("SELECT headway.live_sessions()") and script.done())
+        self.assertEqual(script.result().stderr, b"")
+        self.assert_migrated()
+        self.assertEqual(session("SELECT headway.live_sessions()"), "{old}")
+        self.assertEqual(session("SELECT FROM headway.look(false, '')").count("ERROR"), 0)
+
+    @long
+    @needs("release:0.10.0", "release:0.11.0")
+    def test_a_machine_before_that_release_holds_up_the_migration_and_is_then_locked_out(self):
+        with running_release("0.10.0"):
+            self.join(old := self.machine("old"), ["topics"])
+        with running_release(self.release):
+            self.join(previous := self.machine("previous"), ["topics"])
+        self.assert_refused(new := self.machine("new"), TOO_OLD)
+        self.join(old, ["topics"])
+        self.assert_remaining_jobs("topics/groups/g", [7, 8, 11, 12, 13, 14, 15])
+        self.assertNotIn("cluster_away", old.daemon.errors())
+        old.stop()
+        self.assert_recovers(new)
+        with running_release("0.10.0"):
+            old.start()
+        status, answer = old.request("POST", "/bus/topics/events", {"topic": "t", "data": 1})
+        self.assertEqual(status, 503)
+        self.assertIn("the schema headway has version 6, from a newer Headway", answer["error"])
+        self.join(previous, ["topics"])
+        self.assertEqual(self.call("POST", "topics/events", {"topic": "t", "data": 1})["id"], 16)
+        self.assertNotIn("cluster_away", previous.daemon.errors())
+
+    @long
+    @needs("release:0.11.0")
+    def test_a_machine_of_that_release_goes_on_beside_a_new_one(self):
+        with running_release(self.release):
+            old = self.machine("old")
+        self.join(old)
+        self.join(new := self.machine("new"))
+        self.assertEqual(self.call("GET", "timed")["leader"], "old")
+        answer = new.request("POST", "/bus/timed/scheduled/advance", {"key": "once"})
+        self.assertEqual(answer, (200, {"count": 1}))
+        wait_until(lambda: self.find_ids("timed", "once") == [3], "the advanced event")
+        self.assert_migrated()
+        self.assert_remaining_jobs("states/groups/late", [13])
+        self.assertNotIn("cluster_away", old.daemon.errors())
+        # It connects to the migrated schema too, and then sends its requests to the new leader.
+        old.stop()
+        wait_until(lambda: self.call("GET", "topics").get("leader") == "new", "the new leader")
+        with running_release(self.release):
+            old.start()
+        self.join(old)
+        self.assert_remaining_jobs("topics/groups/g", [7, 8, 11, 12, 13, 14, 15])
+        self.sql("SELECT headway.publish('topics', 't', '1')")
+        wait_until(lambda: self.call("GET", "topics")["lastEventId"] == 16, "the event from SQL")
+        self.assert_migrated()
+
+    @long
+    @needs("release:0.11.0")
+    def test_that_release_leads_again_after_a_new_one(self):
+        new = self.machine("new")
+        self.join(new)
+        self.assert_migrated()
+        new.stop()
+        with running_release(self.release):
+            self.join(self.machine("old"), [*self.buses, "ranked"])
+        self.assert_same_answers()
+        self.assert_priorities_hold()
+        self.assert_inbox_has_priorities()
+
+    @long
+    @needs("release:0.11.0")
+    def test_that_release_finds_new_rows_by_topic(self):
+        self.join(self.machine("new"), ["talks"])
+        for topic in "chat.3.word", "other":
+            self.call("POST", "talks/events", {"topic": topic, "data": 1})
+        with running_release(self.release):
+            self.join(self.machine("old"), ["talks"])
+        self.assertEqual(self.find_ids("talks", "chat.3.*"), [9, 29, 43])
+
 
 class ExpiryCase(JobsCase):
     def state(self):
@@ -431,6 +468,29 @@ class ExpiryCase(JobsCase):
 
 
 class OldSchemaTest(ExpiryCase):
+    def list_objects(self):
+        return self.sql(
+            """SELECT oid::regprocedure || ' ' || md5(prosrc) FROM pg_proc
+               WHERE pronamespace = 'headway'::regnamespace
+               UNION SELECT tablename FROM pg_tables WHERE schemaname = 'headway' ORDER BY 1"""
+        ).splitlines()
+
+    def test_every_schema_ends_with_the_functions_and_tables_of_a_new_one(self):
+        self.run_file(SCRIPT)
+        expected = self.list_objects()
+        for schema in sorted(HERE.glob("schema-*.sql")):
+            with self.subTest(schema.name):
+                self.sql("SET client_min_messages = warning; DROP SCHEMA headway CASCADE")
+                self.assertEqual(self.run_file(schema).stderr, b"")
+                self.assertEqual(self.run_file(SCRIPT).stderr, b"")
+                self.assertCountEqual(self.list_objects(), expected)
+
+    def test_a_session_shows_its_protocol_to_later_migrations(self):
+        self.machine("a").join()
+        protocols = """SELECT objid FROM headway.session JOIN pg_locks USING (pid)
+                       WHERE classid = hashtext('headway protocol')::oid"""
+        wait_until(lambda: self.sql(protocols) == "7", "the lock")
+
     def test_an_update_of_only_the_functions_waits_for_no_transaction(self):
         self.assertEqual(self.run_file(SCRIPT).stderr, b"")
         newest = self.sql("SELECT * FROM headway.revision")
@@ -442,14 +502,14 @@ class OldSchemaTest(ExpiryCase):
 
     def test_a_running_machine_notices_a_schema_that_no_longer_serves_it(self):
         machine = self.machine("a").join()
-        self.sql("CREATE OR REPLACE FUNCTION headway.version() RETURNS int RETURN 7")
+        self.sql("CREATE OR REPLACE FUNCTION headway.version() RETURNS int RETURN 8")
         # A new local bus makes the machine call look().
         machine.request("PUT", "/bus/own", {"storage": "local"})
         machine.wait_for_state("cluster_away")
         wait_until(lambda: machine.request("GET", "/bus/new")[0] == 503, "the refusal")
         status, answer = machine.request("PUT", "/bus/new", {})
         self.assertEqual(status, 503)
-        self.assertIn("version 7, from a newer Headway", answer["error"])
+        self.assertIn("version 8, from a newer Headway", answer["error"])
 
 
 class Writers:
@@ -507,11 +567,11 @@ class Writers:
 
 
 @long
-@needs("release:0.10.0")
+@needs("release:0.11.0")
 class MixedTest(ExpiryCase):
     """A machine of the previous release creates the schema."""
 
-    release = "0.10.0"
+    release = "0.11.0"
 
     def old_machine(self):
         with running_release(self.release):
@@ -534,11 +594,12 @@ class MixedTest(ExpiryCase):
         former = int(self.sql("SELECT tables FROM headway.revision"))
         writers.add(new := self.machine("new"))
         self.assertGreater(int(self.sql("SELECT tables FROM headway.revision")), former)
-        self.assertEqual(self.sql("SELECT headway.version()"), "5")
+        self.assertEqual(self.sql("SELECT headway.version()"), "6")
         shared = "SELECT 1 FROM headway.commit GROUP BY xmin::text HAVING count(DISTINCT bus) > 1"
         wait_until(lambda: self.sql(shared), "a shared commit")
         writers.wait_for_progress()
         self.assert_has_all((old, new), writers)
+        self.assertNotIn("cluster_away", old.daemon.errors())
 
     def test_it_wakes_and_follows_a_resting_bus(self):
         old, new = self.old_machine().join(), self.machine("new").join()

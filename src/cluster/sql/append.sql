@@ -43,10 +43,9 @@ BEGIN
     END IF;
     SELECT * INTO previous FROM headway.sender WHERE bus = log AND name = c.sender ORDER BY era DESC LIMIT 1;
   END IF;
-  -- A headwayd of 0.10 may have sent a higher sequence before this one had its answer. That append is then
-  -- directly behind this one.
+  -- An append with a lower sequence comes from a connection that headwayd has given up, so nobody reads its answer.
   IF previous.sequence >= c.sequence THEN
-    accepted := previous.after + 1 - CASE WHEN previous.sequence > c.sequence THEN c.n ELSE 0 END;
+    accepted := previous.after + 1;
   END IF;
   may_write := accepted IS NULL AND b.state = c.old_state;
   IF may_write AND records ? 'term' AND NOT (headway.is_leader(b, records ->> 'term') AND headway.has_all(log, records)) THEN
