@@ -51,8 +51,7 @@ void hw_caller_import (HwCaller *self, GVariant *value, HwPrincipalTable *princi
 
 /* The time, the period, `replaces`, the key and the event. */
 #define HW_SCHEDULED_BATCH_TYPE "(xxbmss)"
-/* The same, followed by the cron expression and the time zone. An older leader refuses this
- * type. */
+/* The same, followed by the cron expression and the time zone. */
 #define HW_CALENDAR_BATCH_TYPE "(xxbmssss)"
 
 /* Returns: (transfer floating). */

@@ -20,8 +20,7 @@
 /* The record has a line with the id, the attempts, the time of publication, the principal and the
  * topic, and then the JSON. If there is no JSON, the time is followed by `-` and the reason. If
  * there are both, it is followed by `+` and the reason. Form feeds stand for the newlines of the
- * reason. These additions are placed where version 0.3 ignores them, because that version may take
- * over a cluster bus. */
+ * reason. */
 static char *
 print_result (const HwGroupRecord *record)
 {

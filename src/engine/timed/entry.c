@@ -14,8 +14,7 @@
  * and the refusal.
  *
  * The record of a recurring event begins with its period and a space, or with the line "cron ZONE
- * EXPRESSION". The SQL function headway.claim() of a cluster looks for the word "cron", so that an
- * older headwayd, which would take such a record for damaged, does not become the leader. */
+ * EXPRESSION". */
 #define CALENDAR_WORD "cron "
 #define LINE_TYPE     "(xmsbuubsmsxms)"
 #define LINE_TYPE_3   "(xmsbuubss)"
