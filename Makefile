@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Thin: every target is a script, or a line of Meson. PREFIX= and DESTDIR= work as everywhere.
 
-.PHONY: build demo shell test coverage check check-all check-long check-platform lint bench format docs install uninstall deb packages clean
+.PHONY: compiler build demo shell test coverage check check-all check-long check-platform lint bench format docs install uninstall deb packages clean
 
 # A newer compiler's warnings must not stop an installation, even in a folder that `make check-all` has used.
 build:
@@ -76,6 +76,11 @@ packages:
 	@scripts/require-node.sh
 	@scripts/install-packages.sh packages
 	@scripts/packages.sh
+
+# These stop before they install anything if the compiler is too old. A configured folder has its own, which Meson checks.
+build demo shell test coverage check check-all check-long bench lint docs install: compiler
+compiler:
+	@test -f build/build.ninja || scripts/require-compiler.sh
 
 clean:
 	@rm -rf build build-test build-asan build-clang build-release build-coverage tests/clients/node_modules tests/bench/node_modules tests/frameworks/node_modules src/clients/node/node_modules

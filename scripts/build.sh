@@ -26,7 +26,7 @@ case $folder in
     build-test) options=(-Doptimization=g -Ddocs=disabled) ;;
     # Optimizing instrumented code takes longer than the tests would gain. Reports need only line numbers.
     build-asan) options=(-Db_sanitize=address,undefined -Doptimization=0 -Dc_args=-g1 -Ddebug=false -Ddocs=disabled) ;;
-    build-clang) export CC=clang ;;
+    build-clang) export CC=clang-22 ;;
     build-release) options=(--buildtype=release -Ddocs=disabled) ;;
     build-coverage) options=(--buildtype=debug -Ddocs=disabled -Db_coverage=true) ;;
     *) echo "usage: build.sh [--configure] [--site] [build|build-test|build-asan|build-clang|build-release|build-coverage [TARGET...]]" >&2; exit 2 ;;

@@ -43,7 +43,7 @@ need_libraries()
 for section; do
     case $section in
         build)
-            need_programs "${CC:-cc}" meson "${NINJA:-ninja}" "$pkg_config" python3 msgfmt \
+            need_programs meson "${NINJA:-ninja}" "$pkg_config" python3 msgfmt \
                 gdbus-codegen glib-compile-resources glib-compile-schemas
             need_libraries
             ;;

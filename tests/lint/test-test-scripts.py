@@ -378,7 +378,7 @@ class Running(Project):
         self.write("old/node", "#!/bin/sh\necho v20.19.2\n")
         (self.root / "old/node").chmod(0o755)
         (self.root / "bare").mkdir()
-        for name in "bash", "dirname", "make":
+        for name in "bash", "cc", "dirname", "make":
             (self.root / "bare" / name).symlink_to(shutil.which(name))
         for path, problem in (
             (f"{self.root}/old:{self.root}/bare", "old/node is v20.19.2"),

@@ -12,7 +12,7 @@ from unittest_tap import main
 
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
 BASICS = "bash dirname grep sed pkg-config".split()
-PROGRAMS = """cc meson ninja python3 msgfmt gdbus-codegen glib-compile-resources
+PROGRAMS = """meson ninja python3 msgfmt gdbus-codegen glib-compile-resources
     glib-compile-schemas dbus-daemon gdbus curl""".split()
 LIBRARIES = """glib-2.0 gobject-2.0 gio-unix-2.0 libsoup-3.0 json-glib-1.0 gnutls sqlite3
     libdeflate""".split()

@@ -31,7 +31,7 @@ INSTALL = "apt-get install --yes --no-install-recommends"
 def package_folder():
     """deb.sh also fails for a warning of lintian."""
     if "HEADWAY_DEBS" not in os.environ:
-        env = {"PATH": os.environ["PATH"], "DEB_BUILD_OPTIONS": "nocheck"}
+        env = {"PATH": os.environ["PATH"], "CC": os.environ.get("CC", "cc"), "DEB_BUILD_OPTIONS": "nocheck"}
         subprocess.run([SOURCE / "scripts/deb.sh"], env=env, stdout=sys.stderr, check=True)
     return pathlib.Path(os.environ.get("HEADWAY_DEBS", SOURCE / "build/deb"))
 
