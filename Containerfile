@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # An image of headwayd for a server. docs/server.md shows how to use it.
-ARG BASE=docker.io/library/debian:12-slim
+# Both images must be of the same release of Debian, because headwayd uses the libraries of the second one.
+ARG BUILD_BASE=docker.io/library/gcc:16-trixie
+ARG BASE=docker.io/library/debian:13-slim
 
-FROM $BASE AS build
+FROM $BUILD_BASE AS build
 RUN apt-get update && apt-get install -y --no-install-recommends \
-        gcc gettext libc6-dev libdeflate-dev libglib2.0-dev libgnutls28-dev libjson-glib-dev libpq-dev \
+        binutils gettext libc6-dev libdeflate-dev libglib2.0-dev libgnutls28-dev libjson-glib-dev libpq-dev \
         libsoup-3.0-dev libsqlite3-dev libzstd-dev meson pkg-config
 COPY . /source
 RUN meson setup /build /source --prefix=/usr --libexecdir=bin --buildtype=release --strip \
@@ -16,7 +18,8 @@ FROM $BASE
 COPY --from=build /staged/usr /usr
 # libsoup indirectly depends on some session bus, and the default choice would bring systemd along.
 RUN apt-get update && apt-get install -y --no-install-recommends \
-        ca-certificates dbus-x11 libdeflate0 libjson-glib-1.0-0 libpq5 libsoup-3.0-0 libsqlite3-0 libzstd1 tzdata \
+        ca-certificates dbus-x11 libdeflate0 libjson-glib-1.0-0 libpq5 libsoup-3.0-0 libsqlite3-0 libzstd1 \
+        tzdata tzdata-legacy \
     && apt-get clean && rm -r /var/lib/apt/lists/* \
     && useradd --uid 1000 --home-dir /var/lib/headway --no-create-home headway \
     && install -d -o headway -g headway -m 700 /var/lib/headway /run/headway \

@@ -8,7 +8,8 @@
 # A label names a further system of the same release.
 #
 # The node and npm of this machine are available inside, unless --no-node is given. They must be a build that needs no
-# libraries beyond those of the compiler, such as that of nodejs.org.
+# libraries beyond those of the compiler, such as that of nodejs.org. Debian 12 and 13 also get the compiler of this
+# machine, as copy-compiler.sh describes. Later releases use their own GCC.
 set -euo pipefail
 self=$(realpath "$0")
 cd "$(dirname "$self")/.."
@@ -40,16 +41,22 @@ list_sources()
     fi
 }
 
+has_old_gcc()
+{
+    [[ $suite == bookworm || $suite == trixie ]]
+}
+
 create_root()
 {
-    local sources settings
+    local sources settings packages=ca-certificates,libatomic1,make
+    has_old_gcc || packages+=,gcc
     sources=$(list_sources)
     settings=$(apt-config dump Acquire::Check-Valid-Until Acquire::Check-Date Acquire::http::Proxy)
     echo "platform: creating $root"
     # The rename at the end keeps an interrupted run from leaving half a system.
     rm -rf --one-file-system "$root.new"
     mkdir -m 755 "$root.new"
-    unshare --mount mmdebstrap --variant=apt --include=ca-certificates,libatomic1,make \
+    unshare --mount mmdebstrap --variant=apt --include="$packages" \
         --aptopt="$settings Acquire::Languages \"none\";" --dpkgopt=force-unsafe-io \
         "$suite" "$root.new" - <<< "$sources" > "$root.log" 2>&1 ||
         fail "cannot create Debian $suite: $(tail -n 15 "$root.log")"
@@ -116,10 +123,11 @@ main()
     # sudo replaces PATH, so these are looked up before.
     HEADWAY_NODE=${HEADWAY_NODE-$(node --print process.execPath 2> /dev/null || true)}
     HEADWAY_NPM=${HEADWAY_NPM-$(realpath -eq "$(command -v npm)" | grep '/bin/npm-cli\.js$' || true)}
-    export HEADWAY_NODE HEADWAY_NPM
+    CC=$(scripts/locate-compiler.sh)
+    export CC HEADWAY_NODE HEADWAY_NPM
     if [[ $(id -u) -ne 0 ]]; then
         command -v sudo > /dev/null || fail "this needs root or sudo"
-        exec sudo --preserve-env=CI,DEB_BUILD_OPTIONS,HEADWAY_NODE,HEADWAY_NPM,HEADWAY_PLATFORMS "$self" "${arguments[@]}"
+        exec sudo --preserve-env=CC,CI,DEB_BUILD_OPTIONS,HEADWAY_NODE,HEADWAY_NPM,HEADWAY_PLATFORMS "$self" "${arguments[@]}"
     fi
     scripts/install-packages.sh platform
 
@@ -140,6 +148,7 @@ main()
     fi
     [[ -d $root ]] || create_root
     copy_sources
+    if has_old_gcc; then scripts/copy-compiler.sh "$root"; fi
     if $has_node; then share_node; fi
     enter_root "${@:2}"
 }

@@ -14,15 +14,15 @@ libraries=(libc6-dev libdeflate-dev libglib2.0-dev libgnutls28-dev libjson-glib-
     libsqlite3-dev libsystemd-dev libzstd-dev pkgconf)
 dpkg --add-architecture "$architecture"
 apt-get -q update
-DEBIAN_FRONTEND=noninteractive apt-get -q install --yes --no-install-recommends "gcc-$triplet" gettext libglib2.0-dev \
+DEBIAN_FRONTEND=noninteractive apt-get -q install --yes --no-install-recommends "gcc-16-$triplet" gettext libglib2.0-dev \
     meson pkgconf python3-croniter qemu-user tzdata tzdata-legacy "${libraries[@]/%/:$architecture}"
 
 rm -rf build
 mkdir build
 cat > build/cross.ini << END
 [binaries]
-c = '$triplet-gcc'
-ar = '$triplet-gcc-ar'
+c = '$triplet-gcc-16'
+ar = '$triplet-gcc-ar-16'
 strip = '$triplet-strip'
 pkg-config = '$triplet-pkg-config'
 [host_machine]
@@ -44,10 +44,10 @@ END
     chmod +x "$1"
 }
 
-"$triplet-gcc" -shared -fPIC -o build/year-2040.so tests/platforms/year-2040.c \
+"$triplet-gcc-16" -shared -fPIC -o build/year-2040.so tests/platforms/year-2040.c \
     -DOFFSET_SECONDS=$(($(date --date=2040-06-01 +%s) - $(date +%s)))
 read -ra glib_flags < <("$triplet-pkg-config" --cflags --libs glib-2.0)
-"$triplet-gcc" -o build/year -x c - "${glib_flags[@]}" << 'END'
+"$triplet-gcc-16" -o build/year -x c - "${glib_flags[@]}" << 'END'
 #include <glib.h>
 int main (void) { return g_date_time_get_year (g_date_time_new_now_utc ()) != 2040; }
 END
@@ -57,7 +57,7 @@ build/year || { echo "cross: the emulated programs do not see the year 2040" >&2
 meson setup build --cross-file=build/cross.ini --werror -Dpostgresql=enabled -Dsystemd=enabled -Ddocs=disabled \
     -Dintrospection=disabled
 list=$(comm -12 <(scripts/list-tests.py --folder build --areas base engine store | sort) \
-    <(meson test -C build --no-rebuild --list --suite unit | sed 's|.* / |build/|' | sort))
+    <(meson test -C build --no-rebuild --list --suite unit | sed 's|.*[ :]|build/|' | sort))
 mapfile -t tests <<< "$list"
 mapfile -t programs < <(ninja -C build -t targets rule c_LINKER | grep -E '^tests/(base|engine|store)/')
 ninja -C build -k 0 programs "${programs[@]}"

@@ -28,7 +28,7 @@ AS_PACKAGER = f"""
 cd /srv/headway
 unshare --net sh -ec 'python3 -c "$0"; exec "$@"' "import fcntl, socket, struct; {LOOPBACK}" \\
     setpriv --reuid=nobody --regid=nogroup --clear-groups \\
-    env --ignore-environment PATH=/usr/bin HOME=/nonexistent LANG=C.UTF-8"""
+    env --ignore-environment PATH=/usr/local/bin:/usr/bin HOME=/nonexistent LANG=C.UTF-8"""
 
 
 class Dist(PlatformCase):

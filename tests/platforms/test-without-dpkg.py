@@ -1,11 +1,14 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""A system that has neither dpkg nor apt, and nothing of what is optional."""
+"""A system that has neither dpkg nor apt, and nothing of what is optional.
+
+It builds with the Clang of Debian, as the README suggests.
+"""
 
 from platform_case import PlatformCase
 from unittest_tap import main
 
-REQUIRED = """curl dbus-daemon gcc gettext libc6-dev libdeflate-dev libglib2.0-dev libgnutls28-dev
-    libjson-glib-dev libsoup-3.0-dev libsqlite3-dev meson""".split()
+REQUIRED = """clang-22 curl dbus-daemon gettext libc6-dev libdeflate-dev libglib2.0-dev
+    libgnutls28-dev libjson-glib-dev libsoup-3.0-dev libsqlite3-dev meson""".split()
 HIDE = "mkdir -p /hidden; mv /usr/bin/dpkg* /usr/bin/apt* /hidden; rm -f /var/log/dpkg.log"
 
 
@@ -22,11 +25,12 @@ class WithoutDpkg(PlatformCase):
         self.shell(HIDE)
         for goal, last in ("demo", "program curl"), ("install", "library libdeflate"):
             output = self.shell(f"make {goal}", status=2)
-            self.assertRegex(output, rf"(?s)program cc\n.*meson\n.*libsoup-3.0 >= 3.2.*{last}")
+            self.assertRegex(output, rf"(?s)program meson\n.*libsoup-3.0 >= 3.2.*{last}")
 
     def test_2_demo(self):
         self.add_packages(REQUIRED)
-        self.shell("rm -f /usr/lib/*/pkgconfig/libsystemd.pc /usr/bin/rst2man; make demo")
+        self.shell("rm -f /usr/lib/*/pkgconfig/libsystemd.pc /usr/bin/rst2man")
+        self.assertIn("(clang 22.", self.shell("export CC=clang-22; make demo"))
         self.assertIn("HAVE_SYSTEMD 0", self.shell("cat build/config.h"))
 
     def test_3_install(self):

@@ -1,7 +1,9 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Builds the Containerfile on a base from mmdebstrap, and runs the image with the commands of
-docs/server.md.
+"""Builds the Containerfile, and runs the image with the commands of docs/server.md.
+
+No registry is needed, because both base images are a Debian 13 from mmdebstrap. The one for the
+build has the compiler of this machine.
 
 Needs root. The container has no network, so the test calls its port from inside its namespace.
 """
@@ -22,7 +24,8 @@ PODMAN = """
 podman() {
     command=$1; shift
     case $command in
-        build) set -- --network=host --layers=false --pull=never --build-arg=BASE=localhost/base "$@" ;;
+        build) set -- --network=host --layers=false --pull=never \\
+            --build-arg=BUILD_BASE=localhost/compiler --build-arg=BASE=localhost/base "$@" ;;
         run) set -- --network=none "$@" ;;
     esac
     case $command in build | run) set -- --ulimit=nofile=4096:4096 --ulimit=nproc=4096:4096 "$@" ;; esac
@@ -30,9 +33,14 @@ podman() {
         --cgroup-manager=cgroupfs --events-backend=none "$command" "$@"
 }
 """
+ADD_COMPILER = """
+scripts/copy-compiler.sh "$FOLDER/compiler"
+tar --append --file="$FOLDER/base.tar" --directory="$FOLDER/compiler" ./opt ./usr/local/bin
+podman import "$FOLDER/base.tar" localhost/compiler
+"""
 
 
-@needs("root", "mmdebstrap", "podman", "runc")
+@needs("root", "mmdebstrap", "podman", "rsync", "runc")
 class ImageTest(unittest.TestCase):
     def shell(self, script):
         done = subprocess.run(
@@ -61,10 +69,14 @@ class ImageTest(unittest.TestCase):
             r"(?m)^podman .*", (SOURCE / "docs/server.md").read_text(encoding="utf-8")
         )
         run = run.replace("-p 127.0.0.1:8787:8787 ", "")
-        self.shell('mmdebstrap --quiet --variant=minbase bookworm "$FOLDER/base.tar"')
-        self.shell(f'podman import "$FOLDER/base.tar" localhost/base; {build}')
+        self.shell('mmdebstrap --quiet --variant=minbase trixie "$FOLDER/base.tar"')
+        self.shell('podman import "$FOLDER/base.tar" localhost/base')
+        self.shell(ADD_COMPILER)
+        self.shell(build)
         self.start(run)
         self.shell(create)
+        yearly = "--cron='0 0 1 1 *' --time-zone=US/Eastern --key=k"
+        self.shell(f"podman exec headway headway pub calendar t 0 {yearly}")
         token = self.shell("podman exec headway headway token create web publish exports")
         pid = self.shell("podman inspect --format={{.State.Pid}} headway")
         self.assertEqual(os.stat(f"/proc/{pid}").st_uid, 1000)

@@ -33,6 +33,7 @@ class MachineTest(container.Case):
             copy = pathlib.Path(root, "srv/headway", name)
             copy.parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(SOURCE / name, copy, follow_symlinks=False)
+        subprocess.run([SOURCE / "scripts/copy-compiler.sh", root], check=True)
         script = (
             "/srv/headway/scripts/install-packages.sh build; apt-get install --yes dbus-broker\n"
             "systemctl disable dbus-broker; systemctl --global disable dbus-broker"
