@@ -772,7 +772,8 @@ hw_stream_writer_shed (HwStreamWriter *self, gboolean keeps_begun)
     begin_drain (self, g_get_monotonic_time ());
   drop_subscription (self);
   self->reason = HW_STREAM_CLOSE_EVENT_BUS_EVICTED;
-  self->is_pulling = self->is_finite = FALSE;
+  self->is_pulling = FALSE;
+  self->is_finite = FALSE;
   if (self->state < HW_WRITER_OVER)
     self->state = HW_WRITER_OVER;
   if (keeps_begun && self->outbox.offset > 0)

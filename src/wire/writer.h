@@ -96,18 +96,18 @@ typedef struct
   int fd; /* owned */
   HwStreamFormat format;
   guint state : 3;      /* HwWriterState */
-  guint is_pair : 1;    /* a socket pair of OpenStream(), not a client of HTTP */
-  guint is_fair : 1;    /* the socket holds few events */
-  guint is_routed : 1;  /* `id:` lines have resume ids (decision 32) */
-  guint is_data : 1;    /* `format=data` */
-  guint is_dirty : 1;   /* in `dirty` or `urgent` */
-  guint is_urgent : 1;  /* in `urgent` */
-  guint is_blocked : 1; /* the socket is full: waits for EPOLLOUT */
-  guint is_pulling : 1; /* events may wait in the subscription, and go before new ones */
-  guint owes_heartbeat : 1;
-  guint may_linger : 1; /* a socket pair for which a client is charged */
-  guint has_last : 1;   /* a frame that ends the bus went by */
-  guint was_idle : 1;   /* evicted for it */
+  bool is_pair : 1;    /* a socket pair of OpenStream(), not a client of HTTP */
+  bool is_fair : 1;    /* the socket holds few events */
+  bool is_routed : 1;  /* `id:` lines have resume ids (decision 32) */
+  bool is_data : 1;    /* `format=data` */
+  bool is_dirty : 1;   /* in `dirty` or `urgent` */
+  bool is_urgent : 1;  /* in `urgent` */
+  bool is_blocked : 1; /* the socket is full: waits for EPOLLOUT */
+  bool is_pulling : 1; /* events may wait in the subscription, and go before new ones */
+  bool owes_heartbeat : 1;
+  bool may_linger : 1; /* a socket pair for which a client is charged */
+  bool has_last : 1;   /* a frame that ends the bus went by */
+  bool was_idle : 1;   /* evicted for it */
   guint32 interest;     /* events of epoll */
   const char *epoch;    /* nullable: of the bus, borrowed; NULL under `/session/` */
   HwStreamOutbox outbox;
