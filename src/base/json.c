@@ -7,6 +7,7 @@
 #include "base/text.h"
 
 #include <math.h>
+#include <stdckdint.h>
 #include <string.h>
 #ifdef __SSE2__
 #include <emmintrin.h>
@@ -844,8 +845,7 @@ hw_json_append_decoded (GString *out, const HwJson *string)
 static inline gboolean
 append_digit (guint64 *sum, char digit)
 {
-  return g_uint64_checked_mul (sum, *sum, 10) &&
-         g_uint64_checked_add (sum, *sum, (guint64) (digit - '0'));
+  return !ckd_mul (sum, *sum, 10) && !ckd_add (sum, *sum, digit - '0');
 }
 
 /* Applies the fraction and the exponent from @at on to @sum. FALSE unless the result is whole. A

@@ -8,6 +8,7 @@
 #include "base/error.h"
 #include "base/json.h"
 
+#include <stdckdint.h>
 #include <string.h>
 
 #define KIB ((guint64) 1024)
@@ -93,8 +94,7 @@ read_term (const char **text, Term *term)
   if (!g_ascii_isdigit (at[*at == '.' ? 1 : 0]))
     return FALSE;
   for (; g_ascii_isdigit (*at); at++)
-    if (!g_uint64_checked_mul (&term->whole, term->whole, 10) ||
-        !g_uint64_checked_add (&term->whole, term->whole, (guint64) (*at - '0')))
+    if (ckd_mul (&term->whole, term->whole, 10) || ckd_add (&term->whole, term->whole, *at - '0'))
       return FALSE;
   if (*at == '.' && g_ascii_isdigit (at[1]))
     for (at++; g_ascii_isdigit (*at); at++)
@@ -135,8 +135,8 @@ add_term (guint64 *sum, const Term *term, guint64 factor)
                      factor % term->denominator * term->numerator / term->denominator;
   guint64 product;
 
-  return factor != 0 && g_uint64_checked_mul (&product, term->whole, factor) &&
-         g_uint64_checked_add (sum, *sum, product) && g_uint64_checked_add (sum, *sum, fraction);
+  return factor != 0 && !ckd_mul (&product, term->whole, factor) && !ckd_add (sum, *sum, product) &&
+         !ckd_add (sum, *sum, fraction);
 }
 
 static gboolean

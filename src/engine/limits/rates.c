@@ -5,6 +5,8 @@
 
 #include "base/error.h"
 
+#include <stdckdint.h>
+
 /* The limiter judges a charge against every quota that it would touch, and only then makes it. So
  * "all or none" needs no undoing. Quotas that do not exist yet are judged as unused, and made with
  * the charge. */
@@ -62,7 +64,9 @@ typedef struct
 static guint64
 add_saturated (guint64 a, guint64 b)
 {
-  return a > G_MAXUINT64 - b ? G_MAXUINT64 : a + b;
+  guint64 sum;
+
+  return ckd_add (&sum, a, b) ? G_MAXUINT64 : sum;
 }
 
 static Span
@@ -79,19 +83,18 @@ span_add (Span a, Span b, guint64 rate)
 static Span
 span_of (guint64 amount, guint64 rate)
 {
-  guint64 seconds, first, second;
+  guint64 ns, first, second;
 
-  if (amount <= G_MAXUINT64 / NS_PER_SECOND)
-    return (Span){ amount * NS_PER_SECOND / rate, amount * NS_PER_SECOND % rate };
+  if (!ckd_mul (&ns, amount, NS_PER_SECOND))
+    return (Span){ ns / rate, ns % rate };
 
   /* Long division, in three steps, is as exact. */
-  seconds = amount / rate;
-  if (seconds > G_MAXUINT64 / NS_PER_SECOND)
+  if (ckd_mul (&ns, amount / rate, NS_PER_SECOND))
     return (Span){ G_MAXUINT64, 0 };
   first = amount % rate * FIRST_FACTOR;
   second = first % rate * SECOND_FACTOR;
   return (
-    Span){ add_saturated (seconds * NS_PER_SECOND, first / rate * SECOND_FACTOR + second / rate),
+    Span){ add_saturated (ns, first / rate * SECOND_FACTOR + second / rate),
            second % rate };
 }
 
