@@ -206,7 +206,7 @@ hw_cli_watchdog_join (void)
 {
   char line[16];
   gsize start = sizeof line;
-  G_GNUC_UNUSED gssize written;
+  [[maybe_unused]] gssize written;
 
   line[--start] = '\n';
   for (pid_t rest = getsid (0); rest > 0; rest /= 10)
@@ -234,7 +234,7 @@ start_reader (const char *script, const char *name, gboolean outlives, int from,
 {
   g_autoptr (GSubprocessLauncher) launcher = g_subprocess_launcher_new (
     G_SUBPROCESS_FLAGS_STDERR_SILENCE | (to < 0 ? G_SUBPROCESS_FLAGS_STDOUT_SILENCE : 0));
-  G_GNUC_UNUSED g_autoptr (GSubprocess) reader = NULL;
+  [[maybe_unused]] g_autoptr (GSubprocess) reader = NULL;
 
   g_subprocess_launcher_take_stdin_fd (launcher, duplicate (from));
   if (to >= 0)

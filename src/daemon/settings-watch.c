@@ -88,7 +88,7 @@ take_event (HwSettingsWatch *self, const struct inotify_event *event)
 static void
 read_events (HwSettingsWatch *self)
 {
-  _Alignas(struct inotify_event) char buffer[4096];
+  alignas (struct inotify_event) char buffer[4096];
   gssize length = read (self->fd, buffer, sizeof buffer);
   const struct inotify_event *event;
 

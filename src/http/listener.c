@@ -103,7 +103,7 @@ set_tcp_options (int fd)
 HwListenerKind
 hw_http_listener_kind_of (int fd)
 {
-  Address address = { 0 };
+  Address address = {};
   socklen_t length = sizeof address;
   HwListenerKind kind = { 0 };
   const struct in6_addr *inet6 = &address.inet6.sin6_addr;
@@ -128,7 +128,7 @@ hw_http_listener_kind_of (int fd)
 static void
 read_kind (HwHttpListener *self, gboolean is_tls)
 {
-  Address address = { 0 };
+  Address address = {};
   socklen_t length = sizeof address;
   const char *host = self->kind.address;
 

@@ -82,7 +82,7 @@ on_reply (const HwReply *reply, const GError *error, gpointer user_data)
   const Call *call = request->data;
   const HwField *fields = hw_operations[call->id].reply;
   /* Drops the reference that serve() has taken, when this function returns. */
-  G_GNUC_UNUSED g_autoptr (HwHttpRequest) held = is_long_poll (call) ? NULL : request;
+  [[maybe_unused]] g_autoptr (HwHttpRequest) held = is_long_poll (call) ? NULL : request;
   GString *json;
 
   if (call->id == HW_OPERATION_PUT_GROUP && !check_put (request, reply, error))
@@ -129,7 +129,7 @@ serve (HwHttpRequest *request)
                              : NULL;
   HwBus *bus = hw_http_request_lookup (request);
   /* Owns the strings that `decoded` points to. */
-  G_GNUC_UNUSED g_autoptr (GPtrArray) strings = NULL;
+  [[maybe_unused]] g_autoptr (GPtrArray) strings = NULL;
   g_autoptr (GError) error = NULL;
   g_auto (HwRequest) decoded = { 0 };
   /* A client may send back the description of a group as it got it, so the members that are not

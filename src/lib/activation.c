@@ -59,6 +59,6 @@ hw_activation_prepare (GDBusConnection *connection)
 {
   if (is_own_bus (connection) && is_unknown (connection))
     {
-      G_GNUC_UNUSED g_autoptr (GVariant) reply = ask (connection, "ReloadConfig", NULL, "()");
+      [[maybe_unused]] g_autoptr (GVariant) reply = ask (connection, "ReloadConfig", NULL, "()");
     }
 }

@@ -24,7 +24,7 @@ static const char *const names[] = {
   "NotAuthorized",   "NotSupported",     "Unavailable",    "Denied",      "Busy",
   "KeyReused",       "NoSuchGroup",      "GroupExists",    "NoSuchJob"
 };
-G_STATIC_ASSERT (HEADWAY_ERROR_NO_SUCH_JOB - FIRST_CODE == G_N_ELEMENTS (names) - 1);
+static_assert (HEADWAY_ERROR_NO_SUCH_JOB - FIRST_CODE == G_N_ELEMENTS (names) - 1);
 
 typedef HwFailure HeadwayErrorPrivate;
 

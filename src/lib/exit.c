@@ -36,7 +36,7 @@ static int is_holding, is_interrupted; /* atomic */
 static int is_exit_interrupted;
 /* When GRACE_US is over for this thread; 0 until the thread notices the signal. Setting it to 0
  * grants a new grace period. */
-static _Thread_local gint64 grace_end_us;
+static thread_local gint64 grace_end_us;
 
 /* The child forgets the hooks without freeing them, because the parent sends what is buffered. */
 static void

@@ -25,9 +25,9 @@ static GCond changed;
 static GQueue reports; /* Report (owned), until logged; the thread runs while there are any */
 static gboolean has_thread, is_exit_watched;
 
-static _Thread_local gboolean is_in_handler;
-static _Thread_local gboolean is_bypassing;
-static _Thread_local gboolean has_reported; /* since hw_report_wait_for_own() */
+static thread_local gboolean is_in_handler;
+static thread_local gboolean is_bypassing;
+static thread_local gboolean has_reported; /* since hw_report_wait_for_own() */
 
 static gboolean
 is_gjs (void)

@@ -10,7 +10,7 @@
 #define PART_SHIFT      28
 #define WHOLE_MAX       256 /* postings */
 
-G_STATIC_ASSERT (HW_SEGMENT_WHOLE == (G_MAXUINT32 >> PART_SHIFT) + 1);
+static_assert (HW_SEGMENT_WHOLE == (G_MAXUINT32 >> PART_SHIFT) + 1);
 
 /* A search may read this many times the bytes that it may return. Reading is cheap, because most of
  * those bytes are only copied. */

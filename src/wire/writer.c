@@ -613,7 +613,7 @@ pull_portion (HwStreamWriter *self, HwInstant now)
                               G_MAXUINT64, deliveries);
 
   /* The outbox is empty here, so all events fit. */
-  G_STATIC_ASSERT (HW_DISPATCH_EVENTS <= HW_STREAM_OUTBOX_FRAMES);
+  static_assert (HW_DISPATCH_EVENTS <= HW_STREAM_OUTBOX_FRAMES);
   if (G_UNLIKELY (self->is_data))
     for (guint i = 0; i < n; i++)
       append_pulled (self, get_data_frame (self, &deliveries[i]), &deliveries[i]);

@@ -117,7 +117,7 @@ read_in_all_ways (const HwRules *rules, const char *const *patterns)
   g_autoptr (HwEngine) engine = hw_engine_new (NULL);
   g_auto (HwCaller) caller = { 7, NULL, hw_standing_new (g_strsplit ("uid:7 group:g", " ", -1)) };
   g_autoptr (HwFilter) filter = hw_filter_new (patterns, NULL, NULL);
-  G_GNUC_UNUSED g_autoptr (HwHandler) handler = NULL;
+  [[maybe_unused]] g_autoptr (HwHandler) handler = NULL;
   HwHandlerOptions handling;
   HwSubscribeOptions reading;
   HwSubscription *live;

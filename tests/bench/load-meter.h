@@ -47,7 +47,7 @@ void load_meter_add_latency (LoadMeter *self, gint64 nanoseconds);
 
 /* Says why on standard error and leaves: 2 for a failed run, 3 for what the server does not
  * support. */
-void load_fail (int status, const char *format, ...) G_GNUC_PRINTF (2, 3) G_GNUC_NORETURN;
+[[noreturn]] void load_fail (int status, const char *format, ...) G_GNUC_PRINTF (2, 3);
 /* As many descriptors as the system lets us have. */
 void load_raise_descriptors (void);
 

@@ -231,7 +231,7 @@ test_memory (Fixture *f, gconstpointer data)
   };
   /* malloc() gives steps of its alignment; a checking one tells what was asked for. */
   g_autofree char *byte = g_malloc0 (1);
-  gsize step = malloc_usable_size (byte) > 1 ? G_ALIGNOF (max_align_t) - 1 : 0;
+  gsize step = malloc_usable_size (byte) > 1 ? alignof (max_align_t) - 1 : 0;
 
   for (guint i = 0; i < G_N_ELEMENTS (cases); i++)
     {

@@ -60,7 +60,7 @@ static const char *const kinds[] = { "ring_evicted",
                                      "session_snapshot",
                                      "session_closed" };
 
-G_STATIC_ASSERT (G_N_ELEMENTS (kinds) <= 16);
+static_assert (G_N_ELEMENTS (kinds) <= 16);
 
 static const char *const epochs[] = { "e0", "e1", "e2", "e3" };
 static const char *const pattern_lists[][4] = { { "a.b", NULL },

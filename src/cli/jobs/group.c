@@ -407,7 +407,7 @@ static void
 warn_if_missing (HeadwayClient *client, const char *bus)
 {
   g_autoptr (GError) error = NULL;
-  G_GNUC_UNUSED g_autoptr (GVariant) info = headway_client_describe_bus (client, bus, NULL, &error);
+  [[maybe_unused]] g_autoptr (GVariant) info = headway_client_describe_bus (client, bus, NULL, &error);
 
   if (g_error_matches (error, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_BUS))
     hw_cli_say (

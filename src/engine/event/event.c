@@ -26,15 +26,15 @@
 #define HEAD_MAX 22
 
 #if GLIB_SIZEOF_VOID_P == 8
-G_STATIC_ASSERT (sizeof (HwEvent) == 40);
+static_assert (sizeof (HwEvent) == 40);
 #endif
 /* `,"v":1,"type":"` and `","data":` stand before the data. */
-G_STATIC_ASSERT (HW_TYPE_MAX + 24 <= G_MAXUINT8);
+static_assert (HW_TYPE_MAX + 24 <= G_MAXUINT8);
 /* The tail has topic, principal, client, meta, their names and a timestamp. An escaped topic is up
  * to twice as long. */
 #define TAIL_MAX (2 * HW_TOPIC_MAX + 2 * HW_PRINCIPAL_MAX + HW_CLIENT_MAX + HW_META_MAX + 224)
-G_STATIC_ASSERT (TAIL_MAX < 1 << 14);
-G_STATIC_ASSERT (HEAD_MAX + G_MAXUINT8 + HW_EVENT_CEILING + TAIL_MAX < 1 << HW_EVENT_SIZE_BITS);
+static_assert (TAIL_MAX < 1 << 14);
+static_assert (HEAD_MAX + G_MAXUINT8 + HW_EVENT_CEILING + TAIL_MAX < 1 << HW_EVENT_SIZE_BITS);
 
 /* --- The envelope --------------------------------------------------------------------------- */
 
@@ -443,7 +443,7 @@ static HwEvent *
 event_build_marked (HwPublication publication, const char *rewriter, guint flags, HwInstant now)
 {
   g_autofree char *json = rewriter != NULL ? g_strconcat ("\"", rewriter, "\"", NULL) : NULL;
-  G_GNUC_UNUSED g_autofree char *meta = set_meta_member (&publication, REWRITTEN_BY, json);
+  [[maybe_unused]] g_autofree char *meta = set_meta_member (&publication, REWRITTEN_BY, json);
 
   return event_build (&publication, flags | HW_EVENT_HAS_META, now);
 }
@@ -453,7 +453,7 @@ static HwEvent *
 event_build_expiring (HwPublication publication, guint flags, HwInstant now, GError **error)
 {
   g_autofree char *json = g_strdup_printf ("%" G_GINT64_FORMAT, publication.ttl_ms);
-  G_GNUC_UNUSED g_autofree char *meta = NULL;
+  [[maybe_unused]] g_autofree char *meta = NULL;
 
   if (!publication.is_retained)
     {
@@ -499,7 +499,7 @@ event_build_with_members (HwPublication publication, guint flags, HwInstant now,
 {
   g_autofree char *json =
     publication.priority != 0 ? g_strdup_printf ("%d", publication.priority) : NULL;
-  G_GNUC_UNUSED g_autofree char *meta = set_meta_member (&publication, JOB_PRIORITY, json);
+  [[maybe_unused]] g_autofree char *meta = set_meta_member (&publication, JOB_PRIORITY, json);
 
   if (publication.ttl_ms != 0 || publication.is_transient)
     return event_build_expiring (publication, flags, now, error);
@@ -594,8 +594,8 @@ hw_event_new_restamped (const HwEvent *self, HwInstant now, gint64 scheduled_ms)
   };
   g_autofree char *due =
     scheduled_ms != 0 ? g_strdup_printf ("%" G_GINT64_FORMAT, scheduled_ms) : NULL;
-  G_GNUC_UNUSED g_autofree char *meta = NULL;
-  G_GNUC_UNUSED g_autofree char *dated = NULL;
+  [[maybe_unused]] g_autofree char *meta = NULL;
+  [[maybe_unused]] g_autofree char *dated = NULL;
   HwEvent *event;
 
   publication.data = hw_event_get_data (self, &publication.data_length);

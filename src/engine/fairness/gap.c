@@ -12,7 +12,7 @@ const char *const hw_gap_reason_names[] = {
   [HW_GAP_DAMAGED] = "damaged",   [HW_GAP_RETENTION] = "retention",
 };
 
-G_STATIC_ASSERT (G_N_ELEMENTS (hw_gap_reason_names) == HW_N_GAP_REASONS);
+static_assert (G_N_ELEMENTS (hw_gap_reason_names) == HW_N_GAP_REASONS);
 
 HwGap *
 hw_gap_new (HwGapReason reason, const HwEvent *event, guint64 opened_at)

@@ -189,7 +189,7 @@ charge (HwValues *self, Topic *topic, Value value)
 static void
 settle (HwValues *self, Topic *topic)
 {
-  G_GNUC_UNUSED g_auto (Value) former = { 0 };
+  [[maybe_unused]] g_auto (Value) former = { 0 };
 
   if (topic->n_waiting > 0)
     return;
@@ -308,7 +308,7 @@ reserve (
   while (n-- > 0)
     {
       g_auto (Value) former = formers[n];
-      G_GNUC_UNUSED g_auto (Value) undone = { 0 };
+      [[maybe_unused]] g_auto (Value) undone = { 0 };
 
       if ((fits && !is_trial) || !hw_event_is_retained (events[n]))
         continue;

@@ -115,17 +115,17 @@ static const char *const results[] = { "allowed", "refused" };
 
 static const char *const versions[] = { PACKAGE_VERSION };
 
-G_STATIC_ASSERT (G_N_ELEMENTS (hw_subscriber_names) == HW_N_SUBSCRIBERS);
-G_STATIC_ASSERT (G_N_ELEMENTS (principal_classes) == HW_N_PRINCIPAL_CLASSES);
-G_STATIC_ASSERT (G_N_ELEMENTS (event_kinds) == HW_N_EVENT_KINDS);
-G_STATIC_ASSERT (G_N_ELEMENTS (rejects) == HW_N_REJECTS);
-G_STATIC_ASSERT (G_N_ELEMENTS (drops) == HW_N_DROPS);
-G_STATIC_ASSERT (G_N_ELEMENTS (evictions) == HW_N_EVICTIONS);
-G_STATIC_ASSERT (G_N_ELEMENTS (resyncs) == HW_N_RESYNCS);
-G_STATIC_ASSERT (G_N_ELEMENTS (hw_stream_close_names) == HW_N_STREAM_CLOSES);
-G_STATIC_ASSERT (G_N_ELEMENTS (dispatch_drops) == HW_N_DISPATCH_DROPS);
-G_STATIC_ASSERT (G_N_ELEMENTS (transports) == HW_N_TRANSPORTS);
-G_STATIC_ASSERT (G_N_ELEMENTS (quota_levels) == HW_N_QUOTA_LEVELS);
+static_assert (G_N_ELEMENTS (hw_subscriber_names) == HW_N_SUBSCRIBERS);
+static_assert (G_N_ELEMENTS (principal_classes) == HW_N_PRINCIPAL_CLASSES);
+static_assert (G_N_ELEMENTS (event_kinds) == HW_N_EVENT_KINDS);
+static_assert (G_N_ELEMENTS (rejects) == HW_N_REJECTS);
+static_assert (G_N_ELEMENTS (drops) == HW_N_DROPS);
+static_assert (G_N_ELEMENTS (evictions) == HW_N_EVICTIONS);
+static_assert (G_N_ELEMENTS (resyncs) == HW_N_RESYNCS);
+static_assert (G_N_ELEMENTS (hw_stream_close_names) == HW_N_STREAM_CLOSES);
+static_assert (G_N_ELEMENTS (dispatch_drops) == HW_N_DISPATCH_DROPS);
+static_assert (G_N_ELEMENTS (transports) == HW_N_TRANSPORTS);
+static_assert (G_N_ELEMENTS (quota_levels) == HW_N_QUOTA_LEVELS);
 
 static const HwMetricLabel by_subscriber = LABEL ("subscriber", hw_subscriber_names);
 /* Handlers are no readers. */

@@ -85,7 +85,7 @@ on_signal (int number, siginfo_t *info, void *context)
   errno = saved_errno;
 }
 
-G_NORETURN static void
+[[noreturn]] static void
 die (int number)
 {
   sigset_t set;

@@ -13,7 +13,7 @@ static gboolean
 is_missing (HwCli *cli, const char *name)
 {
   g_autoptr (GError) error = NULL;
-  G_GNUC_UNUSED g_autoptr (GVariant) bus = headway_client_describe_bus (hw_cli_get_client (cli),
+  [[maybe_unused]] g_autoptr (GVariant) bus = headway_client_describe_bus (hw_cli_get_client (cli),
                                                                         name, NULL, &error);
 
   return g_error_matches (error, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_BUS);

@@ -500,7 +500,7 @@ gboolean
 hw_run_queue_check (HwRunQueue *self, GError **error)
 {
   g_autoptr (GError) cause = NULL;
-  G_GNUC_UNUSED g_autoptr (GVariant) group = describe_group (self->client, self->name, &cause);
+  [[maybe_unused]] g_autoptr (GVariant) group = describe_group (self->client, self->name, &cause);
 
   if (!g_error_matches (cause, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_GROUP) &&
       !hw_run_queue_is_closed (self))

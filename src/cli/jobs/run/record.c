@@ -19,7 +19,7 @@
 #define COMMAND_FORMAT "(^aay^aay^ayuub)"
 #define ROWS_PER_READ  1024
 
-G_STATIC_ASSERT (sizeof (HwRunRow) == 32);
+static_assert (sizeof (HwRunRow) == 32);
 
 /* --- Files ----------------------------------------------------------------------------------- */
 
