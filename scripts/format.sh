@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
-# Formats C with clang-format 14, Python with Black 23, and JavaScript and TypeScript with Prettier. Other versions give
+# Formats C with clang-format 22, Python with Black 23, and JavaScript and TypeScript with Prettier. Other versions give
 # another form.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -9,11 +9,11 @@ scripts/install-packages.sh format
 scripts/install-npm.sh tests/clients
 status=0
 tests/lint/linters.py --format || status=1
-for formatter in clang-format-14 clang-format; do
-    if "$formatter" --version 2> /dev/null | grep -q 'version 14\.'; then
+for formatter in clang-format-22 clang-format; do
+    if "$formatter" --version 2> /dev/null | grep -q 'version 22\.'; then
         find src tests -name '*.[ch]' -print0 | xargs -0 --no-run-if-empty "$formatter" -i
         exit "$status"
     fi
 done
-echo "format: no clang-format 14 (package clang-format-14)" >&2
+echo "format: no clang-format 22 (package clang-format-22)" >&2
 exit 1

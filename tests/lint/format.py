@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""format.py SOURCE-ROOT [FILE...]: every C file, or each of these, has the form that clang-format 14 gives it (`make format`)."""
+"""format.py SOURCE-ROOT [FILE...]: every C file, or each of these, has the form that clang-format 22 gives it (`make format`)."""
 import re
 import shutil
 import subprocess
@@ -10,11 +10,11 @@ import tap
 
 
 def formatter():
-    for name in ('clang-format-14', 'clang-format'):
+    for name in ('clang-format-22', 'clang-format'):
         program = shutil.which(name)
         if program:
             version = subprocess.run([program, '--version'], capture_output=True, text=True).stdout
-            if 'version 14.' in version:
+            if 'version 22.' in version:
                 return program
     return None
 
@@ -37,7 +37,7 @@ def problems(root, program, chosen):
 def main(root, chosen):
     program = formatter()
     if program is None:
-        reason = 'only with clang-format 14' if shutil.which('clang-format') else 'clang-format is missing'
+        reason = 'only with clang-format 22' if shutil.which('clang-format') else 'clang-format is missing'
         print(f'1..0 # SKIP {reason}')
         return 0
     out = tap.Tap()
