@@ -70,7 +70,7 @@ static gboolean
 is_sound (const Ticket *ticket)
 {
   g_autoptr (HwFilter) filter =
-               hw_filter_new ((const char *const *) ticket->standing->grant.topics, NULL, NULL);
+    hw_filter_new ((const char *const *) ticket->standing->grant.topics, NULL, NULL);
 
   return filter != NULL && (*ticket->origin == '\0' || hw_origin_check (ticket->origin, NULL));
 }

@@ -11,7 +11,7 @@ G_BEGIN_DECLS
 static inline HwInstant
 hw_clock_now (void)
 {
-  return (HwInstant){ .monotonic_us = g_get_monotonic_time (), .real_us = g_get_real_time () };
+  return (HwInstant) { .monotonic_us = g_get_monotonic_time (), .real_us = g_get_real_time () };
 }
 
 /* How long the machine has been suspended since its start. The monotonic clock leaves that out. */

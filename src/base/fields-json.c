@@ -106,7 +106,7 @@ static GVariant *
 read_object (const HwField *fields, const HwJson *json, gboolean is_tuple)
 {
   g_auto (GVariantBuilder) members =
-            G_VARIANT_BUILDER_INIT (is_tuple ? G_VARIANT_TYPE_TUPLE : G_VARIANT_TYPE_VARDICT);
+    G_VARIANT_BUILDER_INIT (is_tuple ? G_VARIANT_TYPE_TUPLE : G_VARIANT_TYPE_VARDICT);
 
   return read_members (fields, json, is_tuple, &members) ? g_variant_builder_end (&members) : NULL;
 }

@@ -465,7 +465,7 @@ hw_field_get (const HwField *self, gconstpointer values, const HwEventFormat *ev
       {
         GVariant *map = MEMBER (GVariant *, values, self);
         g_autoptr (GBytes) bytes =
-                     map != NULL ? g_variant_get_data_as_bytes (map) : g_bytes_new (NULL, 0);
+          map != NULL ? g_variant_get_data_as_bytes (map) : g_bytes_new (NULL, 0);
 
         return g_variant_new_from_bytes (G_VARIANT_TYPE ("a{ss}"), bytes, TRUE);
       }

@@ -17,7 +17,7 @@ typedef struct
 static inline HwSlice
 hw_slice_of (const char *text)
 {
-  return (HwSlice){ text, strlen (text) };
+  return (HwSlice) { text, strlen (text) };
 }
 
 typedef enum

@@ -105,7 +105,7 @@ may_read_statistics (HeadwayClient *client)
 {
   GVariant *question = g_variant_new ("(ssss)", "", "subscribe", HW_RESERVED_BUS, "");
   g_autoptr (GVariant) reply =
-               headway_client_call_manager (client, "Explain", question, NULL, NULL);
+    headway_client_call_manager (client, "Explain", question, NULL, NULL);
   gboolean is_allowed = FALSE;
 
   if (reply != NULL)

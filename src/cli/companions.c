@@ -154,9 +154,9 @@ start_watchdog (gpointer user_data)
 static void
 prepare_watchdog (GDBusConnection *connection)
 {
-  g_autoptr (GSubprocessLauncher) launcher = g_subprocess_launcher_new (
-    G_SUBPROCESS_FLAGS_STDIN_PIPE | G_SUBPROCESS_FLAGS_STDOUT_SILENCE |
-    G_SUBPROCESS_FLAGS_STDERR_SILENCE);
+  g_autoptr (GSubprocessLauncher) launcher =
+    g_subprocess_launcher_new (G_SUBPROCESS_FLAGS_STDIN_PIPE | G_SUBPROCESS_FLAGS_STDOUT_SILENCE |
+                               G_SUBPROCESS_FLAGS_STDERR_SILENCE);
   GIOStream *stream = connection != NULL ? g_dbus_connection_get_stream (connection) : NULL;
   int fd =
     G_IS_SOCKET_CONNECTION (stream)

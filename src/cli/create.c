@@ -107,7 +107,7 @@ static void
 warn_if_unchecked (HwCli *cli, const char *name)
 {
   g_autoptr (GVariant) info =
-               headway_client_describe_bus (hw_cli_get_client (cli), name, NULL, NULL);
+    headway_client_describe_bus (hw_cli_get_client (cli), name, NULL, NULL);
 
   if (info != NULL && hw_cli_dbus_has_text (info, "conflict", "cluster-unchecked"))
     hw_cli_say (

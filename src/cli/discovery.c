@@ -60,7 +60,7 @@ has_owner (const char *message_bus)
   GDBusConnectionFlags flags =
     G_DBUS_CONNECTION_FLAGS_AUTHENTICATION_CLIENT | G_DBUS_CONNECTION_FLAGS_MESSAGE_BUS_CONNECTION;
   g_autoptr (GDBusConnection) connection =
-               g_dbus_connection_new_for_address_sync (message_bus, flags, NULL, NULL, NULL);
+    g_dbus_connection_new_for_address_sync (message_bus, flags, NULL, NULL, NULL);
   g_autoptr (GVariant) reply = NULL;
 
   if (connection == NULL)

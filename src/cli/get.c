@@ -20,9 +20,9 @@ static void
 explain_no_match (HwCli *cli, char **words)
 {
   g_autoptr (GPtrArray) all =
-               words[1] != NULL
-                 ? headway_client_get_values (hw_cli_get_client (cli), words[0], NULL, NULL, NULL)
-                 : NULL;
+    words[1] != NULL
+      ? headway_client_get_values (hw_cli_get_client (cli), words[0], NULL, NULL, NULL)
+      : NULL;
 
   if (all != NULL && all->len > 0)
     hw_cli_say (ngettext ("%u retained value does not match; its topic is %s",

@@ -13,7 +13,7 @@ start_browser (const char *link)
 {
   g_autoptr (GAppInfo) browser = g_app_info_get_default_for_uri_scheme ("http");
   g_autoptr (GFile) file =
-               g_file_new_build_filename (g_get_user_runtime_dir (), "headway-open.html", NULL);
+    g_file_new_build_filename (g_get_user_runtime_dir (), "headway-open.html", NULL);
   g_autofree char *html =
     g_markup_printf_escaped ("<meta http-equiv=refresh content=\"0;url=%s\">\n", link);
   gboolean has_screen = g_getenv ("DISPLAY") != NULL || g_getenv ("WAYLAND_DISPLAY") != NULL;

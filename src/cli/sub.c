@@ -31,11 +31,10 @@ run (HwCli *cli, gpointer user_data)
   const Options *options = user_data;
   const HwCliReadOptions *read = &options->read;
   g_autoptr (HeadwaySubscription) subscription =
-               g_object_new (HEADWAY_TYPE_SUBSCRIPTION, HW_CLI_READ_PROPERTIES (cli, read),
-                             "values", options->values, "mode", options->mode, "scope",
-                             options->scope, "eviction", options->eviction, "max-queued",
-                             (guint) options->max_queued, "budget-bytes", options->budget, "via",
-                             options->via, NULL);
+    g_object_new (HEADWAY_TYPE_SUBSCRIPTION, HW_CLI_READ_PROPERTIES (cli, read), "values",
+                  options->values, "mode", options->mode, "scope", options->scope, "eviction",
+                  options->eviction, "max-queued", (guint) options->max_queued, "budget-bytes",
+                  options->budget, "via", options->via, NULL);
 
   return hw_cli_read (subscription, read, NULL);
 }

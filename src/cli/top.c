@@ -310,7 +310,7 @@ run (HwCli *cli, gboolean once)
   /* With a pattern, headwayd refuses a caller who may not read the totals, for which top waits. */
   static const char *const patterns[] = { "stats.*", HW_STATS_TOTALS, NULL };
   g_autoptr (HeadwaySubscription) subscription =
-               headway_subscription_new (hw_cli_get_client (cli), HW_RESERVED_BUS, patterns);
+    headway_subscription_new (hw_cli_get_client (cli), HW_RESERVED_BUS, patterns);
   Top self = { .next_reports = g_ptr_array_new_with_free_func (g_free) };
 
   self.loop = g_main_loop_new (NULL, FALSE);

@@ -124,7 +124,7 @@ static gboolean
 place_job (HwBundler *self, const HwRecordIter *at, Bundle *fresh)
 {
   Bundle *old = g_hash_table_lookup (self->bundled, at->name);
-  Bundle *new = fresh != NULL &&lacks_row (self, at) ? fresh : NULL;
+  Bundle *new = fresh != NULL && lacks_row (self, at) ? fresh : NULL;
 
   if (old != NULL)
     {

@@ -74,7 +74,7 @@ hw_inbox_hash_role (const char *role)
 static inline void
 hw_ingester_init (HwIngester *self)
 {
-  *self = (HwIngester){
+  *self = (HwIngester) {
     .lanes = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, g_free),
     .skipped = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, NULL),
     .published = g_array_new (FALSE, FALSE, sizeof (HwInboxEvent)),

@@ -181,8 +181,8 @@ static void
 take_bundle (HwMailbox *self, const HwAnswer *row)
 {
   g_autoptr (GBytes) bytes = g_bytes_new (row->data, row->length);
-  g_autoptr (GVariant) bundle = swap_if_needed (
-    g_variant_new_from_bytes (G_VARIANT_TYPE (BUNDLE_TYPE), bytes, FALSE));
+  g_autoptr (GVariant) bundle =
+    swap_if_needed (g_variant_new_from_bytes (G_VARIANT_TYPE (BUNDLE_TYPE), bytes, FALSE));
 
   for (gsize i = 0; i < g_variant_n_children (bundle); i++)
     {

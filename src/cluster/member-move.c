@@ -36,7 +36,7 @@ on_switched (const GError *error, gpointer user_data)
 {
   g_autoptr (HwMember) self = user_data;
   g_autoptr (GError) moved =
-               g_error_new_literal (HW_ERROR, HW_ERROR_UNAVAILABLE, "the bus has moved; try again");
+    g_error_new_literal (HW_ERROR, HW_ERROR_UNAVAILABLE, "the bus has moved; try again");
 
   if (error == NULL && self->options.storage == HW_STORAGE_CLUSTER && self->log->bus != NULL)
     {

@@ -13,9 +13,8 @@ HwDBusConnection *
 hw_message_bus_connect (const char *address, GError **error)
 {
   g_autoptr (GDBusConnection) first =
-      g_dbus_connection_new_for_address_sync (address,
-                                              G_DBUS_CONNECTION_FLAGS_AUTHENTICATION_CLIENT, NULL,
-                                              NULL, error);
+    g_dbus_connection_new_for_address_sync (address, G_DBUS_CONNECTION_FLAGS_AUTHENTICATION_CLIENT,
+                                            NULL, NULL, error);
   g_autoptr (GSocket) socket = NULL;
   GSocketConnection *stream;
   int fd;

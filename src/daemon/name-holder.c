@@ -50,10 +50,9 @@ static void
 say_goodbye (GDBusConnection *connection, const char *name)
 {
   g_autoptr (GVariant) reply =
-               g_dbus_connection_call_sync (connection, "org.freedesktop.DBus",
-                                            "/org/freedesktop/DBus", "org.freedesktop.DBus",
-                                            "ReleaseName", g_variant_new ("(s)", name), NULL,
-                                            G_DBUS_CALL_FLAGS_NONE, -1, NULL, NULL);
+    g_dbus_connection_call_sync (connection, "org.freedesktop.DBus", "/org/freedesktop/DBus",
+                                 "org.freedesktop.DBus", "ReleaseName", g_variant_new ("(s)", name),
+                                 NULL, G_DBUS_CALL_FLAGS_NONE, -1, NULL, NULL);
 
   if (reply != NULL)
     g_dbus_connection_flush_sync (connection, NULL, NULL);

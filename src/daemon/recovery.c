@@ -19,9 +19,8 @@ static void
 print_contents (const HwBackup *backup)
 {
   g_autoptr (GDateTime) newest =
-               backup->newest_us > 0
-                 ? g_date_time_new_from_unix_local (backup->newest_us / G_USEC_PER_SEC)
-                 : NULL;
+    backup->newest_us > 0 ? g_date_time_new_from_unix_local (backup->newest_us / G_USEC_PER_SEC)
+                          : NULL;
   g_autofree char *time = newest != NULL ? g_date_time_format (newest, "%F %T %Z") : NULL;
   guint n_tokens = 0;
 

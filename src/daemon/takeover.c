@@ -21,11 +21,10 @@ static guint32
 find_running (GDBusConnection *connection)
 {
   g_autoptr (GVariant) reply =
-               g_dbus_connection_call_sync (connection, HW_DBUS_DRIVER_NAME, HW_DBUS_DRIVER_PATH,
-                                            HW_DBUS_DRIVER_INTERFACE, "GetConnectionUnixProcessID",
-                                            g_variant_new ("(s)", HW_DBUS_NAME),
-                                            G_VARIANT_TYPE ("(u)"), G_DBUS_CALL_FLAGS_NONE, -1,
-                                            NULL, NULL);
+    g_dbus_connection_call_sync (connection, HW_DBUS_DRIVER_NAME, HW_DBUS_DRIVER_PATH,
+                                 HW_DBUS_DRIVER_INTERFACE, "GetConnectionUnixProcessID",
+                                 g_variant_new ("(s)", HW_DBUS_NAME), G_VARIANT_TYPE ("(u)"),
+                                 G_DBUS_CALL_FLAGS_NONE, -1, NULL, NULL);
   guint32 pid = 0;
 
   if (reply != NULL)
@@ -39,11 +38,11 @@ ask_uris (GDBusConnection *connection)
 {
   g_autoptr (GVariant) value = NULL;
   g_autoptr (GVariant) reply =
-      g_dbus_connection_call_sync (connection, HW_DBUS_NAME, HW_DBUS_PATH,
-                                   HW_DBUS_PROPERTIES_INTERFACE, "Get",
-                                   g_variant_new ("(ss)", HW_DBUS_MANAGER_INTERFACE, "HttpUris"),
-                                   G_VARIANT_TYPE ("(v)"), G_DBUS_CALL_FLAGS_NO_AUTO_START,
-                                   ANSWER_MS, NULL, NULL);
+    g_dbus_connection_call_sync (connection, HW_DBUS_NAME, HW_DBUS_PATH,
+                                 HW_DBUS_PROPERTIES_INTERFACE, "Get",
+                                 g_variant_new ("(ss)", HW_DBUS_MANAGER_INTERFACE, "HttpUris"),
+                                 G_VARIANT_TYPE ("(v)"), G_DBUS_CALL_FLAGS_NO_AUTO_START, ANSWER_MS,
+                                 NULL, NULL);
 
   if (reply == NULL)
     return NULL;
@@ -118,7 +117,7 @@ check_socket (const char *path, guint32 running, GError **error)
   g_autoptr (GSocketClient) client = g_socket_client_new ();
   g_autoptr (GSocketAddress) address = g_unix_socket_address_new (path);
   g_autoptr (GSocketConnection) connection =
-               g_socket_client_connect (client, G_SOCKET_CONNECTABLE (address), NULL, NULL);
+    g_socket_client_connect (client, G_SOCKET_CONNECTABLE (address), NULL, NULL);
   g_autoptr (GCredentials) listener = NULL;
   pid_t pid = 0;
 

@@ -215,7 +215,7 @@ hw_dbus_connection_call (HwDBusConnection *self,
                          gpointer user_data)
 {
   g_autoptr (GDBusMessage) message =
-               g_dbus_message_new_method_call (destination, path, interface, member);
+    g_dbus_message_new_method_call (destination, path, interface, member);
   Call *call;
 
   g_dbus_message_set_flags (message, G_DBUS_MESSAGE_FLAGS_NO_AUTO_START);
@@ -278,7 +278,7 @@ fail_calls (HwDBusConnection *self)
 {
   g_autoptr (GList) serials = g_hash_table_get_keys (self->calls);
   g_autoptr (GError) error =
-               g_error_new_literal (G_IO_ERROR, G_IO_ERROR_CLOSED, "the connection is closed");
+    g_error_new_literal (G_IO_ERROR, G_IO_ERROR_CLOSED, "the connection is closed");
 
   self->has_lost_calls = FALSE;
   for (GList *at = serials; at != NULL; at = at->next)

@@ -10,7 +10,7 @@ G_BEGIN_DECLS
 
 /* The structure of @type whose @member is at @pointer. */
 #define HW_DBUS_OWNER(pointer, type, member)                                                       \
-  ((type *) ((char *) (pointer) -G_STRUCT_OFFSET (type, member)))
+  ((type *) ((char *) (pointer) - G_STRUCT_OFFSET (type, member)))
 
 #define HW_DBUS_TYPE_METER (hw_dbus_meter_get_type ())
 G_DECLARE_FINAL_TYPE (HwDBusMeter, hw_dbus_meter, HW_DBUS, METER, GObject)

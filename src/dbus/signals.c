@@ -110,7 +110,7 @@ static void
 serialize (HwDBusSignals *self, HwEvent *event, guint64 resume_id)
 {
   g_autoptr (GDBusMessage) message =
-               g_dbus_message_new_signal (self->path, HW_DBUS_SUBSCRIPTION_INTERFACE, "Event");
+    g_dbus_message_new_signal (self->path, HW_DBUS_SUBSCRIPTION_INTERFACE, "Event");
   GVariant *arguments[] = { g_variant_new_uint64 (0), hw_variant_new_event (event, resume_id) };
   g_autoptr (GBytes) whole = NULL;
   guint8 *bytes;

@@ -168,7 +168,7 @@ track (HwDBusWatches *self, HwDBusObject *object, GVariant *properties)
 {
   Subject *subject = ensure_subject (self, object->path, object->interface);
   g_autoptr (GVariant) current =
-               properties != NULL ? g_variant_ref (properties) : hw_dbus_object_read (object);
+    properties != NULL ? g_variant_ref (properties) : hw_dbus_object_read (object);
 
   subject->is_gone = FALSE;
   if (object->interface->fingerprint != NULL)

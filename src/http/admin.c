@@ -53,7 +53,7 @@ static gboolean
 serve_list (HwHttpRequest *request, GError **error)
 {
   g_autoptr (GVariant) list =
-               g_variant_ref_sink (hw_tokens_list (get_tokens (request), &request->caller));
+    g_variant_ref_sink (hw_tokens_list (get_tokens (request), &request->caller));
   g_autoptr (JsonArray) tokens = json_array_new ();
   const char *name, *rights, *owner;
   GVariantIter iter;
@@ -85,9 +85,7 @@ typedef struct
 } TokenOrder;
 
 #define EXPIRES                                                                                    \
-  {                                                                                                \
-    "expires", HW_FIELD_STRING, G_STRUCT_OFFSET (TokenOrder, expires), .flags = HW_FIELD_NOT_EMPTY \
-  }
+  { "expires", HW_FIELD_STRING, G_STRUCT_OFFSET (TokenOrder, expires), .flags = HW_FIELD_NOT_EMPTY }
 
 static gboolean
 serve_create (HwHttpRequest *request, GError **error)

@@ -240,7 +240,7 @@ parse_address (const char *text, GError **error)
   gboolean has_scheme =
     g_str_has_prefix (text, HW_HTTP_PLAIN) || g_str_has_prefix (text, HW_HTTP_TLS);
   g_autoptr (GSocketAddress) address =
-               parse_host_and_port (has_scheme ? strchr (text, '/') + 2 : text, error);
+    parse_host_and_port (has_scheme ? strchr (text, '/') + 2 : text, error);
 
   if (address == NULL || has_scheme ||
       g_inet_address_get_is_loopback (

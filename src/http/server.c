@@ -97,8 +97,8 @@ report_limit (HwHttpServer *self, guint32 uid, const char *detail)
 static void
 report_refusal (HwHttpServer *self, guint32 uid, const GError *refusal)
 {
-  g_autoptr (GError) told = hw_culprits_disclose (self->context->engine,
-                                                  &(HwCaller){ .may_all = TRUE }, refusal);
+  g_autoptr (GError) told =
+    hw_culprits_disclose (self->context->engine, &(HwCaller){ .may_all = TRUE }, refusal);
 
   report_limit (self, uid, told->message);
 }
@@ -176,7 +176,7 @@ static void
 refuse (HwHttpRequest *request, const GError *error)
 {
   g_autoptr (GError) refusal =
-               hw_culprits_disclose (request->context->engine, &request->caller, error);
+    hw_culprits_disclose (request->context->engine, &request->caller, error);
 
   request->is_last = TRUE;
   if (hw_http_events_tell_closed (request, HW_CLOSED_LIMIT, refusal->message))

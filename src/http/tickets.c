@@ -31,7 +31,7 @@ on_body (HwHttpRequest *request)
   Order order = { .expires = "" };
   g_autoptr (GError) error = NULL;
   g_autoptr (GPtrArray) strings =
-               hw_http_request_parse_body (request, fields, &order, NULL, &error);
+    hw_http_request_parse_body (request, fields, &order, NULL, &error);
   g_autofree char *ticket = NULL;
 
   if (strings != NULL)

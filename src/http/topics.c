@@ -93,10 +93,11 @@ append_as_string (HwHttpRequest *request, GString *data, gsize start, GError **e
 
   if (valid == body->len)
     return append_text (request, data, body->len > 0 ? text + start : "", body->len - start, error);
-  g_set_error (error, HW_ERROR, HW_ERROR_INVALID_DATA,
-               "the body is not valid UTF-8: byte 0x%02x at offset %" G_GSIZE_FORMAT
-                 HW_HTTP_CHARSET_HINT "; " RAW_HINT,
-               body->data[valid], valid);
+  g_set_error (
+    error, HW_ERROR, HW_ERROR_INVALID_DATA,
+    "the body is not valid UTF-8: byte 0x%02x at offset %" G_GSIZE_FORMAT HW_HTTP_CHARSET_HINT
+    "; " RAW_HINT,
+    body->data[valid], valid);
   hw_error_get_details (*error)->position = (gint64) valid;
   return FALSE;
 }

@@ -195,7 +195,7 @@ static HwCall *
 create_manager_call (const char *name, GVariant *parameters)
 {
   g_autoptr (GVariant) tuple =
-               g_variant_ref_sink (parameters != NULL ? parameters : g_variant_new ("()"));
+    g_variant_ref_sink (parameters != NULL ? parameters : g_variant_new ("()"));
   const Method *method = NULL;
   HwCall *call;
 

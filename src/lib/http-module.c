@@ -294,7 +294,7 @@ start_later (GTask *task)
 {
   GCancellable *cancellable = g_task_get_cancellable (task);
   g_autoptr (GSource) pause =
-               g_timeout_source_new ((guint) g_random_int_range (1, CONNECT_PAUSE_MAX_MS));
+    g_timeout_source_new ((guint) g_random_int_range (1, CONNECT_PAUSE_MAX_MS));
   g_autoptr (GSource) cancelled = g_cancellable_source_new (cancellable);
 
   g_object_set_data (G_OBJECT (cancellable), TASK_KEY, task);
@@ -362,7 +362,7 @@ on_sent (GObject *source, GAsyncResult *result, gpointer user_data)
   Exchange *self = g_task_get_task_data (task);
   g_autoptr (GError) error = NULL;
   g_autoptr (GInputStream) stream =
-               soup_session_send_finish (SOUP_SESSION (source), result, &error);
+    soup_session_send_finish (SOUP_SESSION (source), result, &error);
 
   if (stream != NULL && !self->is_stream)
     {

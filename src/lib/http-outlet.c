@@ -120,7 +120,7 @@ create_call (Outlet *self, const char *lines, gsize length, guint n_lines)
   HwLink *link = hw_pump_get_link (self->outlet.pump);
   g_autoptr (GString) json = g_string_append_len (g_string_new ("["), lines, (gssize) length);
   g_autoptr (HeadwayEvent) event =
-               n_lines == 1 ? headway_event_new_from_json (json->str + 1, NULL, NULL) : NULL;
+    n_lines == 1 ? headway_event_new_from_json (json->str + 1, NULL, NULL) : NULL;
 
   self->is_scheduled = event != NULL && hw_draft_is_scheduled (event);
   if (event != NULL)

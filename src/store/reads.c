@@ -173,8 +173,8 @@ hw_reads_finish (HwReads *self)
 
   if (!hw_read_is_cancelled (read))
     {
-      g_autoptr (GPtrArray) events = hw_row_cache_load (&self->parsed, read->log, read->rows,
-                                                        hw_reads_has (self, read->log));
+      g_autoptr (GPtrArray) events =
+        hw_row_cache_load (&self->parsed, read->log, read->rows, hw_reads_has (self, read->log));
 
       if (read->searched_id == 0)
         warn_of_damage (read, events);

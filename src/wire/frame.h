@@ -184,20 +184,20 @@ hw_frame_get_pieces (const HwFrame *self, HwStreamFormat format, struct iovec *p
 
   if (self->rest == NULL)
     {
-      pieces[0] = (struct iovec){ (char *) start, length };
+      pieces[0] = (struct iovec) { (char *) start, length };
       return 1;
     }
   rest = self->rest->bytes + self->rest_offset;
   head = length + tail - self->rest_length - self->trailer_length;
-  pieces[0] = (struct iovec){ (char *) start, head };
+  pieces[0] = (struct iovec) { (char *) start, head };
   if (self->trailer_length <= tail)
     {
-      pieces[1] = (struct iovec){ rest, length - head };
+      pieces[1] = (struct iovec) { rest, length - head };
       return 2;
     }
   trailer = self->trailer_length - tail;
-  pieces[1] = (struct iovec){ rest, self->rest_length };
-  pieces[2] = (struct iovec){ (char *) start + head, trailer };
+  pieces[1] = (struct iovec) { rest, self->rest_length };
+  pieces[2] = (struct iovec) { (char *) start + head, trailer };
   return 3;
 }
 

@@ -18,7 +18,7 @@ typedef struct
   const char *key_header; /* the name of the HTTP header that has the idempotency key */
 } HwPublishOptions;
 
-#define HW_PUBLISH_OPTIONS_INIT ((HwPublishOptions){ .batch = HW_BATCH_OPTIONS_INIT })
+#define HW_PUBLISH_OPTIONS_INIT ((HwPublishOptions) { .batch = HW_BATCH_OPTIONS_INIT })
 
 /* The options of Publish(), of PublishMany() as a whole, and of the routes `…/events` and
  * `…/topics/`, in this order. */

@@ -153,8 +153,8 @@ get_frame (HwStreamWriter *self, HwEvent *event, guint64 resume_id)
 static HwFrame *
 build_value_frame (HwStreamWriter *self, HwEvent *value, guint64 start_id)
 {
-  g_autoptr (HwFrame) shared = hw_frame_cache_get (hw_stream_writer_get_frames (self)->cache, value,
-                                                   value->id, self->epoch);
+  g_autoptr (HwFrame) shared =
+    hw_frame_cache_get (hw_stream_writer_get_frames (self)->cache, value, value->id, self->epoch);
   char epoch[HW_EPOCH_MAX + 1];
 
   hw_epoch_add_start (epoch, self->epoch, start_id);

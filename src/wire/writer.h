@@ -95,7 +95,7 @@ typedef struct
   gint64 last_write_us;
   int fd; /* owned */
   HwStreamFormat format;
-  guint state : 3;      /* HwWriterState */
+  guint state : 3;     /* HwWriterState */
   bool is_pair : 1;    /* a socket pair of OpenStream(), not a client of HTTP */
   bool is_fair : 1;    /* the socket holds few events */
   bool is_routed : 1;  /* `id:` lines have resume ids (decision 32) */
@@ -108,8 +108,8 @@ typedef struct
   bool may_linger : 1; /* a socket pair for which a client is charged */
   bool has_last : 1;   /* a frame that ends the bus went by */
   bool was_idle : 1;   /* evicted for it */
-  guint32 interest;     /* events of epoll */
-  const char *epoch;    /* nullable: of the bus, borrowed; NULL under `/session/` */
+  guint32 interest;    /* events of epoll */
+  const char *epoch;   /* nullable: of the bus, borrowed; NULL under `/session/` */
   HwStreamOutbox outbox;
 
   HwSubscription *subscription; /* owned, NULL from HW_WRITER_OVER on */

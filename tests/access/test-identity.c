@@ -64,7 +64,7 @@ assert_name (Fixture *self, const HwProcess *process, gboolean is_session, const
 {
   g_autofree char *file = NULL;
   g_auto (GStrv) names =
-            hw_identity_read (self->path, process, is_session, "unit:own.service", &file);
+    hw_identity_read (self->path, process, is_session, "unit:own.service", &file);
 
   g_assert_cmpstr (names != NULL ? names[0] : NULL, ==, want);
 }
@@ -75,7 +75,7 @@ assert_names (Fixture *self, const HwProcess *process, gboolean is_session, cons
 {
   g_autofree char *file = NULL;
   g_auto (GStrv) names =
-            hw_identity_read (self->path, process, is_session, "unit:own.service", &file);
+    hw_identity_read (self->path, process, is_session, "unit:own.service", &file);
   g_autofree char *line = g_strjoinv (" ", names);
 
   g_assert_cmpstr (line, ==, want);

@@ -103,8 +103,8 @@ assert_same_on_both_transports (HwOperationId id, const HwReply *reply, const ch
 {
   const HwField *fields = hw_operations[id].reply;
   g_autoptr (GString) json = g_string_new (NULL);
-  g_autoptr (GVariant) direct = hw_fields_to_dict (fields, reply, HW_FIELDS_ALL,
-                                                   &(HwEventFormat){ "s", event_to_variant });
+  g_autoptr (GVariant) direct =
+    hw_fields_to_dict (fields, reply, HW_FIELDS_ALL, &(HwEventFormat){ "s", event_to_variant });
   g_autoptr (GVariant) converted = NULL;
 
   hw_fields_append_json (json, fields, reply, &(HwJsonFormat){ append_event });
@@ -152,8 +152,8 @@ static void
 test_reply_of_another_version (void)
 {
   g_autoptr (GVariant) bus =
-      hw_dict_from_json (hw_bus_fields,
-                         "{\"name\":\"b\",\"storage\":\"tape\",\"new\":[1],\"ringSize\":0}");
+    hw_dict_from_json (hw_bus_fields,
+                       "{\"name\":\"b\",\"storage\":\"tape\",\"new\":[1],\"ringSize\":0}");
   g_autoptr (GVariant) expected = g_variant_new_parsed (
     "{'name': <'b'>, 'store-bytes': <@t 0>, 'store-state': <'ok'>, "
     "'store-max-bytes': <@t 0>, 'history-max-bytes': <@t 0>, 'held-events': <@t 0>, "

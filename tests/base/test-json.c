@@ -10,14 +10,8 @@
 
 #define VALID JSON_REFERENCE_VALID
 
-#define GOOD(text)                                                                                 \
-  {                                                                                                \
-    text, sizeof (text) - 1, VALID                                                                 \
-  }
-#define BAD(text, position)                                                                        \
-  {                                                                                                \
-    text, sizeof (text) - 1, position                                                              \
-  }
+#define GOOD(text)          { text, sizeof (text) - 1, VALID }
+#define BAD(text, position) { text, sizeof (text) - 1, position }
 
 typedef struct
 {

@@ -68,7 +68,7 @@ drive_answered (GObject *source, GAsyncResult *result, gpointer user_data)
 {
   Drive *drive = user_data;
   g_autoptr (GVariant) answer =
-               g_dbus_connection_call_finish (G_DBUS_CONNECTION (source), result, NULL);
+    g_dbus_connection_call_finish (G_DBUS_CONNECTION (source), result, NULL);
 
   if (answer != NULL)
     {

@@ -184,7 +184,8 @@ static const struct
 
 void hot_path_measured (HotPaths *self, guint path, guint rounds);
 
-void __attribute__ ((noipa)) hot_path_measured (HotPaths *self, guint path, guint rounds)
+void __attribute__ ((noipa))
+hot_path_measured (HotPaths *self, guint path, guint rounds)
 {
   paths[path].walk (self, rounds);
 }

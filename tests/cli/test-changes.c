@@ -11,7 +11,7 @@ count_ids (gboolean is_retry, const char *before, const char *after, guint64 n_c
 {
   g_autoptr (GVariant) first = g_variant_ref_sink (g_variant_new_parsed (before));
   g_autoptr (GVariant) second =
-               after != NULL ? g_variant_ref_sink (g_variant_new_parsed (after)) : NULL;
+    after != NULL ? g_variant_ref_sink (g_variant_new_parsed (after)) : NULL;
 
   return hw_cli_change_count_ids (&(HwCliChange){ .is_retry = is_retry,
                                                   .before = first,

@@ -100,7 +100,7 @@ test_lines_fit_and_are_harmless (void)
       for (guint height = 0; height < 30; height++)
         {
           g_autoptr (GPtrArray) lines =
-                       hw_cli_top_view_create_lines (reports, width, height, FALSE);
+            hw_cli_top_view_create_lines (reports, width, height, FALSE);
 
           g_assert_true (height == 0 || lines->len <= height);
           for (guint i = 0; i < lines->len; i++)

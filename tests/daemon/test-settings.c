@@ -53,9 +53,9 @@ static void
 test_key_file (void)
 {
   g_autoptr (HwSettings) settings =
-               load_text ("# Comment\n\n[headway]\nring-size = 12\nevent-max-bytes=uint64 5242880\n"
-                          "auto-create-buses=false\nroute-budget-bytes=5242880\n"
-                          "http-addresses=['127.0.0.1:0']\n");
+    load_text ("# Comment\n\n[headway]\nring-size = 12\nevent-max-bytes=uint64 5242880\n"
+               "auto-create-buses=false\nroute-budget-bytes=5242880\n"
+               "http-addresses=['127.0.0.1:0']\n");
   g_auto (GStrv) addresses = hw_settings_get_strv (settings, "http-addresses");
   HwLimits limits;
 
@@ -266,7 +266,7 @@ reloads (const char *before, const char *after, gboolean is_in_place)
   g_autofree char *path = write_file (after);
   g_autoptr (GError) error = NULL;
   g_autoptr (HwSettings) settings =
-               hw_settings_reload (old, SOURCE (path, FALSE), is_in_place, &error);
+    hw_settings_reload (old, SOURCE (path, FALSE), is_in_place, &error);
 
   g_assert_true (settings != NULL || strstr (error->message, "half-written") != NULL);
   return settings != NULL;
@@ -315,7 +315,7 @@ test_missing_file (void)
   g_autofree char *below_file = g_build_filename (file, "headway.conf", NULL);
   g_autoptr (GError) error = NULL;
   g_autoptr (HwSettings) defaults =
-               hw_settings_load (SOURCE ("/nonexistent/headway.conf", TRUE), NULL);
+    hw_settings_load (SOURCE ("/nonexistent/headway.conf", TRUE), NULL);
 
   g_assert_nonnull (defaults);
   g_assert_null (hw_settings_load (SOURCE ("/nonexistent/headway.conf", FALSE), &error));

@@ -56,9 +56,9 @@ assert_refused (GVariant *options, const char *const *says)
 static void
 test_all (void)
 {
-  g_autoptr (GVariant) options = parse_text (
-    "@a{sv} {'flag': <true>, 'list': <['a', 'b']>, 'large': <@t 9007199254740991>,"
-    " 'number': <@u 10>, 'text': <'Ax-_'>, 'word': <'two'>}");
+  g_autoptr (GVariant) options =
+    parse_text ("@a{sv} {'flag': <true>, 'list': <['a', 'b']>, 'large': <@t 9007199254740991>,"
+                " 'number': <@u 10>, 'text': <'Ax-_'>, 'word': <'two'>}");
   Values values = { 0 };
   guint64 given = 0;
   g_autoptr (GError) error = NULL;
@@ -187,10 +187,10 @@ test_twice (void)
 static void
 test_bus_options (void)
 {
-  g_autoptr (GVariant) all = parse_text (
-    "@a{sv} {'ring-size': <@u 1>, 'ring-max-bytes': <@t 2>, 'max-subscribers': <@u 3>,"
-    " 'max-queued-bytes': <@t 4>, 'channel-capacity': <@u 5>,"
-    " 'replay-budget-bytes': <@t 0>}");
+  g_autoptr (GVariant) all =
+    parse_text ("@a{sv} {'ring-size': <@u 1>, 'ring-max-bytes': <@t 2>, 'max-subscribers': <@u 3>,"
+                " 'max-queued-bytes': <@t 4>, 'channel-capacity': <@u 5>,"
+                " 'replay-budget-bytes': <@t 0>}");
   g_autoptr (GVariant) bad = parse_text ("@a{sv} {'ring-size': <@u 1000001>}");
   g_autoptr (GError) error = NULL;
   HwLimits limits;

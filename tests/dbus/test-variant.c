@@ -55,8 +55,8 @@ static void
 test_synthetic (void)
 {
   g_autoptr (HwPrincipalTable) table = hw_principal_table_new ();
-  g_autoptr (HwEvent) event = hw_event_new_synthetic ("replay_complete", "{\"replayedCount\":0}",
-                                                      19, table->system, now);
+  g_autoptr (HwEvent) event =
+    hw_event_new_synthetic ("replay_complete", "{\"replayedCount\":0}", 19, table->system, now);
   g_autoptr (GVariant) value = g_variant_ref_sink (hw_variant_new_event (event, 0));
 
   assert_text (value, "(uint64 0, '', 'replay_complete', '', int64 1700000000123456, "

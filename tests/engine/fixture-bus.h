@@ -35,7 +35,7 @@ typedef struct
 } TestBus;
 
 /* Members that are 0 take their defaults. */
-#define TEST_BUS(...) (test_bus_new ((HwBusOptions){ __VA_ARGS__ }, "epoch-a", 0))
+#define TEST_BUS(...) (test_bus_new ((HwBusOptions) { __VA_ARGS__ }, "epoch-a", 0))
 
 TestBus test_bus_new (HwBusOptions options, const char *epoch, guint64 last_id);
 void test_bus_clear (TestBus *self);

@@ -270,7 +270,7 @@ test_a_bus_has_1024_handlers (void)
   for (guint i = 0; i < HW_HANDLERS_PER_BUS_MAX; i++)
     {
       g_autoptr (HwHandler) handler =
-                   hw_handler_new (f.dispatcher, f.bus, &options, &transport, NULL, f.now, &error);
+        hw_handler_new (f.dispatcher, f.bus, &options, &transport, NULL, f.now, &error);
 
       g_assert_no_error (error);
     }

@@ -135,7 +135,7 @@ test_own_budget_drops (void)
 {
   g_auto (TestHistory) h = test_history_new (9, FALSE);
   g_autoptr (HwSubscription) reader =
-               test_history_subscribe (&h, "{" FAIR ", 'budget-bytes': <uint64 10>}");
+    test_history_subscribe (&h, "{" FAIR ", 'budget-bytes': <uint64 10>}");
 
   publish (&h, "aa", 10);
   assert_history (&h, reader, ALL,

@@ -260,10 +260,10 @@ check_random_range (TestHistory *h, GRand *rand, gint32 span_ms)
   const char *topic = g_rand_boolean (rand) ? "rare" : "common";
   g_autoptr (GPtrArray) expected = g_ptr_array_new ();
   g_autoptr (HwSubscription) reader =
-      test_history_subscribe (h,
-                              "{'last-event-id': " U64 ", 'before': " U64 ", 'last': " U64
-                              ", 'since': " U64 ", 'until': " U64 ", 'patterns': <['%s']>}",
-                              after, before, last, (guint64) since, (guint64) until, topic);
+    test_history_subscribe (h,
+                            "{'last-event-id': " U64 ", 'before': " U64 ", 'last': " U64
+                            ", 'since': " U64 ", 'until': " U64 ", 'patterns': <['%s']>}",
+                            after, before, last, (guint64) since, (guint64) until, topic);
   HwDelivery delivery;
 
   for (guint i = events->len; i-- > 0 && expected->len < last;)

@@ -75,7 +75,7 @@ static void
 add (Fixture *self, HwBatch *batch, const char *principal_name, gsize cost)
 {
   g_autoptr (HwPrincipal) principal =
-               hw_principal_table_intern (self->table->principals, principal_name, NULL);
+    hw_principal_table_intern (self->table->principals, principal_name, NULL);
   g_autofree char *data = g_strnfill (cost - 1, 'x');
   HwPublication publication = {
     .topic = "t", .principal = principal, .data = data, .data_length = cost - 1

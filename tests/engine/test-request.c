@@ -111,8 +111,8 @@ static void
 test_url (void)
 {
   g_auto (Parsed) parsed =
-            parse (HW_READ_EVENTS, "topic=a,b&topic=c&types=x,y&types=z&after=7@1a2b3c4d&before=9&"
-                                   "since=10s&last=3&fair=0&maxQueued=65536");
+    parse (HW_READ_EVENTS, "topic=a,b&topic=c&types=x,y&types=z&after=7@1a2b3c4d&before=9&"
+                           "since=10s&last=3&fair=0&maxQueued=65536");
   const HwSubscribeOptions *options = &parsed.request.options;
 
   g_assert_no_error (parsed.error);

@@ -270,7 +270,7 @@ go_bound (guint seed, guint n)
   g_autoptr (HwSubscription) route = test_route (&t, HW_ID_MAX);
   g_autoptr (GRand) random = g_rand_new_with_seed (seed);
   g_autoptr (GHashTable) marks =
-               g_hash_table_new_full (g_direct_hash, g_direct_equal, NULL, g_free);
+    g_hash_table_new_full (g_direct_hash, g_direct_equal, NULL, g_free);
   guint64 served[SENDERS] = { 0 }, queued[SENDERS] = { 0 };
   gsize largest[SENDERS] = { 0 };
 

@@ -95,7 +95,7 @@ static void
 publish (Fixture *f, const char *name, guint n)
 {
   g_autoptr (HwPrincipal) principal =
-               hw_principal_table_intern (f->t.table->principals, name, NULL);
+    hw_principal_table_intern (f->t.table->principals, name, NULL);
   const HwPublication one = { .topic = "a", .principal = principal, .data = "1", .data_length = 1 };
 
   for (guint i = 0; i < n; i++)
@@ -112,7 +112,7 @@ static void
 add_reader (Fixture *f, const char *name, HwMode mode, guint max_queued)
 {
   g_autoptr (HwPrincipal) principal =
-               hw_principal_table_intern (f->t.table->principals, name, NULL);
+    hw_principal_table_intern (f->t.table->principals, name, NULL);
   const HwCaller caller = { .may_all = TRUE, .principal = principal };
   HwSubscribeOptions options;
 

@@ -82,7 +82,7 @@ LLVMFuzzerTestOneInput (const uint8_t *data, size_t size)
   g_autofree char *text = g_strndup (size > 0 ? (const char *) data : "", size);
   g_autoptr (GBytes) bytes = g_bytes_new (data, size);
   g_autoptr (GVariant) raw =
-               g_variant_ref_sink (g_variant_new_from_bytes (G_VARIANT_TYPE_VARDICT, bytes, FALSE));
+    g_variant_ref_sink (g_variant_new_from_bytes (G_VARIANT_TYPE_VARDICT, bytes, FALSE));
   g_autoptr (GVariant) parsed = NULL;
 
   if (g_utf8_validate (text, -1, NULL))

@@ -59,9 +59,8 @@ LLVMFuzzerTestOneInput (const uint8_t *data, size_t size)
 {
   g_autofree char *text = g_utf8_make_valid (size > 0 ? (const char *) data : "", (gssize) size);
   g_autoptr (GBytes) bytes = g_bytes_new (data, size);
-  g_autoptr (GVariant) content = strchr (text, '\\') == NULL
-                                   ? g_variant_parse (CONTENT_TYPE, text, NULL, NULL, NULL)
-                                   : NULL;
+  g_autoptr (GVariant) content =
+    strchr (text, '\\') == NULL ? g_variant_parse (CONTENT_TYPE, text, NULL, NULL, NULL) : NULL;
   g_autofree char *ticket =
     hw_secret_sign ("wall", KEY DIGEST,
                     content != NULL ? content

@@ -603,7 +603,7 @@ HwBatch *
 test_batch (TestMachine *self, const char *principal, const char *topic, guint n, gsize size)
 {
   g_autoptr (HwPrincipal) who =
-               hw_principal_table_intern (self->engine->principals, principal, NULL);
+    hw_principal_table_intern (self->engine->principals, principal, NULL);
   g_autofree char *data = g_strnfill (size, '1');
   const HwPublication publication = { .topic = topic,
                                       .type = NULL,
@@ -633,7 +633,7 @@ on_reply (const HwReply *reply, const GError *error, gpointer user_data)
 {
   const TestCall *call = user_data;
   g_autoptr (GVariant) sent =
-               g_variant_ref_sink (hw_reply_serialize (reply, call->operation, error));
+    g_variant_ref_sink (hw_reply_serialize (reply, call->operation, error));
 
   hw_reply_deserialize (sent, call->operation, call->principals, call->func, call->user_data);
 }

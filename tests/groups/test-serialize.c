@@ -128,7 +128,7 @@ test_wrong_replies (void)
   for (gsize i = 0; i < G_N_ELEMENTS (texts); i++)
     {
       g_autoptr (GVariant) sent =
-                   g_variant_parse (G_VARIANT_TYPE (HW_REPLY_TYPE), texts[i], NULL, NULL, NULL);
+        g_variant_parse (G_VARIANT_TYPE (HW_REPLY_TYPE), texts[i], NULL, NULL, NULL);
 
       hw_reply_deserialize (sent, HW_OPERATION_TAKE, principals, count_unavailable, &count);
     }

@@ -72,7 +72,7 @@ static void
 assert_envelope (const char *text, gboolean is_routed, const char *expected)
 {
   g_autoptr (GVariant) tuple =
-               g_variant_parse (G_VARIANT_TYPE ("(tsssxsa{sv})"), text, NULL, NULL, NULL);
+    g_variant_parse (G_VARIANT_TYPE ("(tsssxsa{sv})"), text, NULL, NULL, NULL);
   g_autoptr (HeadwayEvent) event = hw_received_from_variant (tuple, is_routed);
   g_autofree char *json = headway_event_to_json (event);
 

@@ -39,7 +39,7 @@ must_fail (void)
 /* All these calls take at most four integers or pointers, which 64-bit ABIs pass alike. The label
  * gives the function the name of the call without a clash with the system headers. */
 #define REPLACE(name, is_skipped)                                                                  \
-  long fake_##name (long a, long b, long c, long d) __asm__(#name);                                \
+  long fake_##name (long a, long b, long c, long d) __asm__ (#name);                               \
   __attribute__ ((visibility ("default"))) long fake_##name (long a, long b, long c, long d)       \
   {                                                                                                \
     long (*real) (long, long, long, long) = dlsym (RTLD_NEXT, #name);                              \

@@ -142,7 +142,7 @@ test_an_id_line_of_its_own (void)
   for (guint i = 0; i < G_N_ELEMENTS (cases); i++)
     {
       g_autoptr (HwFrame) frame =
-                   hw_frame_new_headed (shared, event, cases[i].resume_id, "c0ffee12");
+        hw_frame_new_headed (shared, event, cases[i].resume_id, "c0ffee12");
 
       assert_pieces (frame, cases[i].body);
       g_assert_true (frame->rest == shared);
@@ -175,7 +175,7 @@ test_synthetic_events_say_where_to_resume (void)
   g_autoptr (HwPrincipalTable) principals = hw_principal_table_new ();
   HwPrincipal *system = principals->system;
   g_autoptr (HwEvent) event =
-               hw_event_new_synthetic ("position", "{}", 2, system, (HwInstant){ 1, 5000 });
+    hw_event_new_synthetic ("position", "{}", 2, system, (HwInstant){ 1, 5000 });
   g_autoptr (HwFrame) frame = hw_frame_new (event, 70, NULL);
 
   assert_frame (frame, "id: 70\nevent: position\ndata: {\"resumeId\":70,\"v\":1,"

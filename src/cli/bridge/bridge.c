@@ -94,11 +94,10 @@ lock_desktop (const HwCli *cli, GDBusConnection *session, const char *bus, GErro
   g_autofree char *digest = g_compute_checksum_for_string (G_CHECKSUM_SHA256, target, -1);
   g_autofree char *name = g_strdup_printf ("org.headway.Bridge._%.32s", digest);
   g_autoptr (GVariant) reply =
-      g_dbus_connection_call_sync (session, "org.freedesktop.DBus", "/org/freedesktop/DBus",
-                                   "org.freedesktop.DBus", "RequestName",
-                                   g_variant_new ("(su)", name,
-                                                  G_BUS_NAME_OWNER_FLAGS_DO_NOT_QUEUE),
-                                   G_VARIANT_TYPE ("(u)"), G_DBUS_CALL_FLAGS_NONE, -1, NULL, NULL);
+    g_dbus_connection_call_sync (session, "org.freedesktop.DBus", "/org/freedesktop/DBus",
+                                 "org.freedesktop.DBus", "RequestName",
+                                 g_variant_new ("(su)", name, G_BUS_NAME_OWNER_FLAGS_DO_NOT_QUEUE),
+                                 G_VARIANT_TYPE ("(u)"), G_DBUS_CALL_FLAGS_NONE, -1, NULL, NULL);
   guint32 result = 0;
 
   if (reply != NULL)
@@ -157,7 +156,7 @@ run (HwCli *cli, char **words, GBusType from, const char *prefix)
 {
   Bridge self = { g_main_loop_new (NULL, FALSE), g_ptr_array_new_with_free_func (g_object_unref) };
   g_autoptr (HwBridgeQueue) queue =
-               hw_bridge_queue_new (hw_cli_get_client (cli), words[0], on_failed, &self);
+    hw_bridge_queue_new (hw_cli_get_client (cli), words[0], on_failed, &self);
   g_autoptr (GPtrArray) watches = g_ptr_array_new_with_free_func ((GDestroyNotify) hw_watch_free);
   HwGenericBridge generic = { .queue = queue,
                               .paths = words[1] != NULL ? (const char *const *) words + 2 : NULL,

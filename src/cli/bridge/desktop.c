@@ -322,7 +322,7 @@ static GVariant *
 describe_player (GVariant *properties, const char *name)
 {
   g_autoptr (GVariant) metadata =
-               g_variant_lookup_value (properties, "Metadata", G_VARIANT_TYPE_VARDICT);
+    g_variant_lookup_value (properties, "Metadata", G_VARIANT_TYPE_VARDICT);
   GVariantBuilder builder;
 
   g_variant_builder_init (&builder, G_VARIANT_TYPE_VARDICT);

@@ -427,7 +427,7 @@ on_reply (GObject *connection, GAsyncResult *result, gpointer user_data)
   g_autoptr (Call) call = user_data;
   g_autoptr (GError) error = NULL;
   g_autoptr (GVariant) reply =
-               g_dbus_connection_call_finish (G_DBUS_CONNECTION (connection), result, &error);
+    g_dbus_connection_call_finish (G_DBUS_CONNECTION (connection), result, &error);
   HwMirror *self = call->mirror;
 
   if (g_error_matches (error, G_IO_ERROR, G_IO_ERROR_CANCELLED))
@@ -479,7 +479,7 @@ static void
 on_properties (HwMirror *self, const char *path, const char *interface, GVariant *reply)
 {
   g_autoptr (GVariant) properties =
-               has_type (reply, "(a{sv})") ? g_variant_get_child_value (reply, 0) : NULL;
+    has_type (reply, "(a{sv})") ? g_variant_get_child_value (reply, 0) : NULL;
   gboolean is_empty = properties == NULL || g_variant_n_children (properties) == 0;
 
   if (is_empty && reply != NULL && self->listener->reports_errors)

@@ -73,7 +73,7 @@ on_owner (GObject *connection, GAsyncResult *result, gpointer user_data)
   g_autofree Lookup *lookup = user_data;
   g_autofree char *name = lookup->name;
   g_autoptr (GVariant) reply =
-               g_dbus_connection_call_finish (G_DBUS_CONNECTION (connection), result, NULL);
+    g_dbus_connection_call_finish (G_DBUS_CONNECTION (connection), result, NULL);
   const char *owner;
 
   if (reply == NULL)
@@ -94,7 +94,7 @@ on_activated (GObject *connection, GAsyncResult *result, gpointer user_data)
 {
   g_autoptr (GError) error = NULL;
   g_autoptr (GVariant) reply =
-               g_dbus_connection_call_finish (G_DBUS_CONNECTION (connection), result, &error);
+    g_dbus_connection_call_finish (G_DBUS_CONNECTION (connection), result, &error);
 
   if (reply == NULL && !g_error_matches (error, G_IO_ERROR, G_IO_ERROR_CANCELLED))
     report_absence (user_data);
@@ -104,7 +104,7 @@ static void
 on_names (GObject *connection, GAsyncResult *result, gpointer user_data)
 {
   g_autoptr (GVariant) reply =
-               g_dbus_connection_call_finish (G_DBUS_CONNECTION (connection), result, NULL);
+    g_dbus_connection_call_finish (G_DBUS_CONNECTION (connection), result, NULL);
   g_autofree const char **names = NULL;
   HwWatch *self = user_data;
   gboolean is_running = FALSE;

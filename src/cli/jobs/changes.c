@@ -73,7 +73,7 @@ static gboolean
 has_id_at (GVariant *jobs, gsize index, guint64 id)
 {
   g_autoptr (GVariant) job =
-               index < g_variant_n_children (jobs) ? g_variant_get_child_value (jobs, index) : NULL;
+    index < g_variant_n_children (jobs) ? g_variant_get_child_value (jobs, index) : NULL;
 
   return job != NULL && hw_cli_dbus_get_number (job, "id") == id;
 }

@@ -372,9 +372,8 @@ list_groups (const Request *request)
 {
   g_autoptr (GError) error = NULL;
   g_autoptr (GVariant) groups =
-               request->bus != NULL
-                 ? headway_client_list_groups (request->client, request->bus, NULL, &error)
-                 : list_all_groups (request->client, &error);
+    request->bus != NULL ? headway_client_list_groups (request->client, request->bus, NULL, &error)
+                         : list_all_groups (request->client, &error);
   g_autoptr (GString) text = g_string_new (NULL);
 
   if (groups == NULL)
@@ -389,8 +388,8 @@ list_groups (const Request *request)
 static int
 delete_group (const Request *request)
 {
-  g_autoptr (GVariant) group = headway_client_describe_group (request->client, request->bus,
-                                                              request->group, NULL, NULL);
+  g_autoptr (GVariant) group =
+    headway_client_describe_group (request->client, request->bus, request->group, NULL, NULL);
   guint64 n_jobs = group != NULL ? hw_cli_group_count_unfinished (group) : 0;
   g_autoptr (GString) json = g_string_new ("{\"name\":");
   g_autoptr (GError) error = NULL;
@@ -407,7 +406,8 @@ static void
 warn_if_missing (HeadwayClient *client, const char *bus)
 {
   g_autoptr (GError) error = NULL;
-  [[maybe_unused]] g_autoptr (GVariant) info = headway_client_describe_bus (client, bus, NULL, &error);
+  [[maybe_unused]] g_autoptr (GVariant) info =
+    headway_client_describe_bus (client, bus, NULL, &error);
 
   if (g_error_matches (error, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_BUS))
     hw_cli_say (
@@ -422,9 +422,9 @@ put_group (const Request *request, const char *name, GVariant *options, gboolean
 {
   g_autoptr (GError) error = NULL;
   g_autoptr (GVariant) group =
-               (is_new ? headway_client_create_group
-                       : headway_client_change_group) (request->client, request->bus, name, options,
-                                                       NULL, &error);
+    (is_new ? headway_client_create_group : headway_client_change_group) (request->client,
+                                                                          request->bus, name,
+                                                                          options, NULL, &error);
   g_autoptr (GString) json = g_string_new (NULL);
 
   if (group == NULL)
@@ -439,8 +439,8 @@ static int
 configure_group (const Request *request, gboolean is_new)
 {
   g_autoptr (GError) error = NULL;
-  g_autoptr (GVariant) options = hw_cli_group_options_collect (&request->options, request->group,
-                                                               request->words + 3, &error);
+  g_autoptr (GVariant) options =
+    hw_cli_group_options_collect (&request->options, request->group, request->words + 3, &error);
 
   if (options == NULL || (is_new && !hw_cli_group_prepare_bus (request->client, request->bus,
                                                                request->group, options, &error)))
@@ -453,7 +453,7 @@ static int
 set_paused (const Request *request, gboolean is_paused)
 {
   g_autoptr (GVariant) options =
-               g_variant_ref_sink (g_variant_new_parsed ("{'paused': <%b>}", is_paused));
+    g_variant_ref_sink (g_variant_new_parsed ("{'paused': <%b>}", is_paused));
   g_autoptr (GError) error = NULL;
   g_autoptr (GVariant) groups = NULL;
   int status = HW_CLI_EXIT_OK;
@@ -517,7 +517,7 @@ append_dead_letter (GString *out, HeadwayJob *job, gboolean json)
 {
   const char *reason = headway_job_get_reason (job) != NULL ? headway_job_get_reason (job) : "";
   g_autoptr (GDateTime) time =
-               hw_zone_new_local_time (headway_job_get_failed_at (job) / G_USEC_PER_SEC);
+    hw_zone_new_local_time (headway_job_get_failed_at (job) / G_USEC_PER_SEC);
   g_autofree char *when = time != NULL ? g_date_time_format (time, "%F %T") : g_strdup ("?");
   g_autofree char *event = json ? headway_event_to_json (headway_job_get_event (job)) : NULL;
   g_auto (GStrv) lines = g_strsplit (reason, "\n", -1);
@@ -548,8 +548,8 @@ list_failed (const Request *request)
     {
       g_autoptr (GError) error = NULL;
       g_autoptr (GPtrArray) jobs =
-                   headway_client_list_failed (request->client, request->bus, request->group,
-                                               last_id, NULL, &error);
+        headway_client_list_failed (request->client, request->bus, request->group, last_id, NULL,
+                                    &error);
       g_autoptr (GString) text = g_string_new (NULL);
 
       if (jobs == NULL)
@@ -579,9 +579,9 @@ settle_failed (const Request *request, gboolean is_retry)
                                       hw_cli_ids_to_variant (ids, n_ids))
               : g_variant_new_parsed ("{'group': <%s>}", request->group));
   g_autoptr (GVariant) before =
-               is_retry && n_ids > 0
-                 ? headway_client_list_jobs (request->client, request->bus, selector, NULL, NULL)
-                 : NULL;
+    is_retry && n_ids > 0
+      ? headway_client_list_jobs (request->client, request->bus, selector, NULL, NULL)
+      : NULL;
   g_autoptr (GError) error = NULL;
   guint64 count = 0;
   int status;

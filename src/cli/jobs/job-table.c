@@ -223,7 +223,7 @@ static void
 append_commands (const HwCliJobTable *self, GString *out, GPtrArray *jobs)
 {
   g_autoptr (GPtrArray) columns =
-               create_columns (command_specs, G_N_ELEMENTS (command_specs), jobs);
+    create_columns (command_specs, G_N_ELEMENTS (command_specs), jobs);
   const Column *commands = columns->pdata[columns->len - 1];
   g_autoptr (GString) line = g_string_new (NULL);
   guint room;

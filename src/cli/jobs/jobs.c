@@ -99,7 +99,7 @@ change (HwCli *cli, const Options *options, gboolean is_retry)
   g_autoptr (GError) list_error = NULL;
   const char *bus = options->words[0];
   g_autoptr (GVariant) before =
-               options->ids->len > 0 ? list_selected (cli, options, &list_error) : NULL;
+    options->ids->len > 0 ? list_selected (cli, options, &list_error) : NULL;
   g_autoptr (HwRunQueue) commands = NULL;
   guint64 count = 0;
   gint64 correction = 0;

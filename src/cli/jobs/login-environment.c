@@ -68,7 +68,7 @@ static gboolean
 has_wrapper (GVariant *service)
 {
   g_autoptr (GVariant) commands =
-               g_variant_lookup_value (service, "ExecStart", G_VARIANT_TYPE ("a(sasbttttuii)"));
+    g_variant_lookup_value (service, "ExecStart", G_VARIANT_TYPE ("a(sasbttttuii)"));
   g_autoptr (GVariant) command = NULL;
   g_autofree char *path = NULL;
   const char *program;
@@ -157,10 +157,9 @@ call_properties (HwCliLoginEnvironment *self,
                  GError **error)
 {
   g_autoptr (GVariant) reply =
-               g_dbus_connection_call_sync (self->connection, SYSTEMD, path,
-                                            "org.freedesktop.DBus.Properties", method, parameters,
-                                            G_VARIANT_TYPE (reply_type), G_DBUS_CALL_FLAGS_NONE,
-                                            CALL_TIMEOUT_MS, NULL, error);
+    g_dbus_connection_call_sync (self->connection, SYSTEMD, path, "org.freedesktop.DBus.Properties",
+                                 method, parameters, G_VARIANT_TYPE (reply_type),
+                                 G_DBUS_CALL_FLAGS_NONE, CALL_TIMEOUT_MS, NULL, error);
 
   return reply != NULL ? g_variant_get_child_value (reply, 0) : NULL;
 }

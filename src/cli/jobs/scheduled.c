@@ -152,8 +152,8 @@ list (HwCli *cli, const char *bus, const Options *options)
   for (char **name = buses; error == NULL && *name != NULL; name++)
     {
       g_autoptr (GPtrArray) events =
-                   options->refused ? headway_client_list_refused (client, *name, 0, NULL, &error)
-                                    : headway_client_list_scheduled (client, *name, NULL, &error);
+        options->refused ? headway_client_list_refused (client, *name, 0, NULL, &error)
+                         : headway_client_list_scheduled (client, *name, NULL, &error);
 
       for (guint i = 0; events != NULL && i < events->len; i++)
         g_array_append_vals (entries,

@@ -95,8 +95,8 @@ note_log (HwCliUnclaimed *self)
   g_autoptr (GVariant) bus = headway_client_describe_bus (self->client, self->bus, NULL, NULL);
   guint64 end_id = bus != NULL ? hw_cli_dbus_get_number (bus, "last-event-id") : 0;
   g_autoptr (HeadwaySubscription) log =
-               g_object_new (HEADWAY_TYPE_SUBSCRIPTION, "client", self->client, "bus", self->bus,
-                             "position", HW_CLI_NUMBER (self->last_id), "follow", FALSE, NULL);
+    g_object_new (HEADWAY_TYPE_SUBSCRIPTION, "client", self->client, "bus", self->bus, "position",
+                  HW_CLI_NUMBER (self->last_id), "follow", FALSE, NULL);
 
   while (self->last_id < end_id && has_time (self))
     {
@@ -117,10 +117,10 @@ hw_cli_unclaimed_update (HwCliUnclaimed *self)
   do
     {
       g_autoptr (GVariant) jobs =
-          headway_client_list_jobs (self->client, self->bus,
-                                    g_variant_new_parsed ("{'after': <%s>, 'limit': <%u>}",
-                                                          HW_CLI_NUMBER (self->last_id), PAGE_JOBS),
-                                    NULL, NULL);
+        headway_client_list_jobs (self->client, self->bus,
+                                  g_variant_new_parsed ("{'after': <%s>, 'limit': <%u>}",
+                                                        HW_CLI_NUMBER (self->last_id), PAGE_JOBS),
+                                  NULL, NULL);
 
       n_jobs = jobs != NULL ? g_variant_n_children (jobs) : 0;
       for (gsize i = 0; i < n_jobs; i++)

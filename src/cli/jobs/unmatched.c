@@ -13,7 +13,7 @@ GVariant *
 hw_cli_list_queue_groups (HwCli *cli, const char *bus)
 {
   g_autoptr (GVariant) info =
-               headway_client_describe_bus (hw_cli_get_client (cli), bus, NULL, NULL);
+    headway_client_describe_bus (hw_cli_get_client (cli), bus, NULL, NULL);
   g_autofree char *when_full = info != NULL ? hw_cli_dbus_dup_text (info, "when-full") : NULL;
   g_autofree char *storage = info != NULL ? hw_cli_dbus_dup_text (info, "storage") : NULL;
   gboolean is_in_cluster = g_strcmp0 (storage, "cluster") == 0;
@@ -60,8 +60,7 @@ static gboolean
 sees_all_groups (HwCli *cli, const char *bus)
 {
   g_autoptr (GVariant) reply =
-               hw_cli_call_manager (cli, "Explain", g_variant_new ("(ssss)", "", "work", bus, ""),
-                                    NULL);
+    hw_cli_call_manager (cli, "Explain", g_variant_new ("(ssss)", "", "work", bus, ""), NULL);
   gboolean is_allowed = FALSE;
 
   if (reply != NULL)

@@ -212,8 +212,8 @@ await_systemctl (const char *verb, const char *name, const char *notice, GError 
 {
   g_autoptr (GError) cause = NULL;
   g_autoptr (GSubprocess) process =
-               g_subprocess_new (G_SUBPROCESS_FLAGS_STDERR_PIPE, &cause, "systemctl", "--user",
-                                 "--quiet", verb, name, NULL);
+    g_subprocess_new (G_SUBPROCESS_FLAGS_STDERR_PIPE, &cause, "systemctl", "--user", "--quiet",
+                      verb, name, NULL);
   g_autofree char *errors = NULL;
 
   if (process != NULL && notice != NULL && is_slow (process))

@@ -98,8 +98,8 @@ create_group (HeadwayClient *client, const HwCliWorkOptions *options, GError **e
 {
   g_autoptr (GError) refusal = NULL;
   g_autoptr (GVariant) group =
-               headway_client_create_group (client, options->words[0], options->words[1],
-                                            options->group_options, NULL, &refusal);
+    headway_client_create_group (client, options->words[0], options->words[1],
+                                 options->group_options, NULL, &refusal);
 
   if (g_error_matches (refusal, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_BUS))
     hw_cli_say_awaited (options->words[0]);

@@ -722,7 +722,7 @@ static void
 list_overflow (const HwRoute *self, GArray *stats)
 {
   g_autoptr (GHashTable) places =
-               g_hash_table_new (NULL, NULL); /* HwPrincipal → index in stats, from 1 */
+    g_hash_table_new (NULL, NULL); /* HwPrincipal → index in stats, from 1 */
 
   for (GList *link = self->overflow->fifo.head; link != NULL; link = link->next)
     {

@@ -18,8 +18,8 @@ typedef enum
 static inline HwJobStatus
 hw_job_end_get_status (HwJobEnd end)
 {
-  return (HwJobStatus[]){ HW_STATUS_OPEN, HW_STATUS_DONE, HW_STATUS_CANCELLED,
-                          HW_STATUS_UNKNOWN }[end];
+  return (HwJobStatus[]) { HW_STATUS_OPEN, HW_STATUS_DONE, HW_STATUS_CANCELLED,
+                           HW_STATUS_UNKNOWN }[end];
 }
 
 /* Whether a job needs a mark even if its outcome is the one that is assumed without a mark. */

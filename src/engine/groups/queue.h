@@ -142,5 +142,5 @@ hw_job_queue_is_own (const HwJobQueue *self)
 static inline HwRankingPath
 hw_job_queue_get_path (const HwJobQueue *self, const HwPrincipal *principal)
 {
-  return (HwRankingPath){ { GUINT_TO_POINTER (self->group->owner.account), principal, self } };
+  return (HwRankingPath) { { GUINT_TO_POINTER (self->group->owner.account), principal, self } };
 }

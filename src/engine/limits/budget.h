@@ -170,10 +170,10 @@ hw_budget_get_overdraft (const HwBudget *self)
 static inline HwCost
 hw_cost_subtract (HwCost a, HwCost b)
 {
-  return (HwCost){ .memory = a.memory - b.memory,
-                   .events = a.events - b.events,
-                   .disk = a.disk - b.disk,
-                   .bus_disk = a.bus_disk - b.bus_disk };
+  return (HwCost) { .memory = a.memory - b.memory,
+                    .events = a.events - b.events,
+                    .disk = a.disk - b.disk,
+                    .bus_disk = a.bus_disk - b.bus_disk };
 }
 
 /* The cost of events that wait while their bus changes its storage or counts its backlog.
@@ -181,7 +181,7 @@ hw_cost_subtract (HwCost a, HwCost b)
 static inline HwCost
 hw_measure_waiting (gsize weight)
 {
-  return (HwCost){ .memory = (gint64) weight, .events = (gint64) weight };
+  return (HwCost) { .memory = (gint64) weight, .events = (gint64) weight };
 }
 
 /* The disk space of @n records whose names and texts have @bytes in all. The store adds a prefix

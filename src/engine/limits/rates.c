@@ -93,9 +93,7 @@ span_of (guint64 amount, guint64 rate)
     return (Span){ G_MAXUINT64, 0 };
   first = amount % rate * FIRST_FACTOR;
   second = first % rate * SECOND_FACTOR;
-  return (
-    Span){ add_saturated (ns, first / rate * SECOND_FACTOR + second / rate),
-           second % rate };
+  return (Span){ add_saturated (ns, first / rate * SECOND_FACTOR + second / rate), second % rate };
 }
 
 /* A fraction that belongs to another rate is rounded up. */

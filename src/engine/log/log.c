@@ -680,7 +680,7 @@ hw_log_seed (HwLog *self, HwEvent *event)
 void
 hw_log_fill (HwLog *self, GPtrArray *events, const HwBusOptions *options)
 {
-  void (*dropping) (HwBus * bus, HwEvent * event) = self->jobs.dropping;
+  void (*dropping) (HwBus *bus, HwEvent *event) = self->jobs.dropping;
   guint first = events->len;
   guint64 id = self->last_id;
 

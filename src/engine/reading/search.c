@@ -295,7 +295,7 @@ hw_search_free (HwSearch *self)
 gboolean
 hw_search_run (HwSearch *self, HwSpan *span)
 {
-  static gboolean (*const steps[]) (HwSearch * self) = {
+  static gboolean (*const steps[]) (HwSearch *self) = {
     [PHASE_UNTIL] = find_until,
     [PHASE_SINCE] = find_since,
     [PHASE_OLDEST] = check_oldest,

@@ -163,16 +163,16 @@ struct _HwSubscription
   gsize too_large;  /* size of the first event if it has more */
 
   /* Each offer touches the members from here on. */
-  bool is_ended : 1;           /* the bus offers nothing any more */
-  bool is_fair : 1;            /* its reader gets at most HW_FAIR_AHEAD events ahead */
-  bool tells_position : 1;     /* see HwSubscribeOptions */
-  bool is_session : 1;         /* see HwSubscribeOptions */
-  bool is_history_only : 1;    /* gets nothing after its catch-up */
-  bool has_missed_bus : 1;     /* that catch-up tells of a bus that has come and gone */
-  bool wants_values : 1;       /* gets all values again after a gap */
-  bool has_opening : 1;        /* `opening` is set; an offer tests this and the next bit at once */
-  bool is_resetting : 1;       /* `reset` is in progress */
-  bool is_selective : 1;       /* has a gate, a scope or types: the index alone does not decide */
+  bool is_ended : 1;            /* the bus offers nothing any more */
+  bool is_fair : 1;             /* its reader gets at most HW_FAIR_AHEAD events ahead */
+  bool tells_position : 1;      /* see HwSubscribeOptions */
+  bool is_session : 1;          /* see HwSubscribeOptions */
+  bool is_history_only : 1;     /* gets nothing after its catch-up */
+  bool has_missed_bus : 1;      /* that catch-up tells of a bus that has come and gone */
+  bool wants_values : 1;        /* gets all values again after a gap */
+  bool has_opening : 1;         /* `opening` is set; an offer tests this and the next bit at once */
+  bool is_resetting : 1;        /* `reset` is in progress */
+  bool is_selective : 1;        /* has a gate, a scope or types: the index alone does not decide */
   HwSubscriberClass subscriber; /* who reads, for metrics and lists */
   HwMetrics *metrics;           /* owned, nullable */
   HwCatchUp *opening;           /* owned, nullable: until all of it is read */

@@ -128,10 +128,10 @@ char *
 hw_schedule_entry_print (const HwScheduleEntry *self)
 {
   g_autofree char *event = hw_event_to_record (self->event, 0);
-  g_autoptr (GVariant) value = g_variant_ref_sink (
-    g_variant_new (LINE_TYPE, self->at_ms, self->key, self->is_named, self->owner.account,
-                   self->uid, self->may_all, self->names, self->owner.name, self->refused_ms,
-                   self->reason));
+  g_autoptr (GVariant) value =
+    g_variant_ref_sink (g_variant_new (LINE_TYPE, self->at_ms, self->key, self->is_named,
+                                       self->owner.account, self->uid, self->may_all, self->names,
+                                       self->owner.name, self->refused_ms, self->reason));
   g_autofree char *line = g_variant_print (value, FALSE);
 
   if (self->calendar != NULL)
@@ -154,8 +154,7 @@ parse_without_calendar (HwScheduleEntry *self,
   guint64 every_ms = g_ascii_strtoull (text, &line, 10);
   const char *end = strchr (text, '\n');
   g_autoptr (GVariant) value =
-               g_variant_parse (G_VARIANT_TYPE (end != NULL ? LINE_TYPE : LINE_TYPE_3), line, end,
-                                NULL, NULL);
+    g_variant_parse (G_VARIANT_TYPE (end != NULL ? LINE_TYPE : LINE_TYPE_3), line, end, NULL, NULL);
   g_autofree char *names = NULL;
   g_autofree char *owner = NULL;
   g_autofree char *reason = NULL;

@@ -10,10 +10,7 @@
 
 /* --- Labels ---------------------------------------------------------------------------------- */
 
-#define LABEL(name, values)                                                                        \
-  {                                                                                                \
-    (name), (values), G_N_ELEMENTS (values)                                                        \
-  }
+#define LABEL(name, values) { (name), (values), G_N_ELEMENTS (values) }
 
 const char *const hw_subscriber_names[] = {
   [HW_SUBSCRIBER_SSE] = "sse",       [HW_SUBSCRIBER_DBUS] = "dbus",

@@ -146,7 +146,7 @@ write_next_request (HwCall *call, GVariant *page, const char *next)
 {
   g_auto (GVariantDict) request = G_VARIANT_DICT_INIT (call->request);
   g_autoptr (GVariant) items =
-               g_variant_lookup_value (page, hw_operations[call->operation].reply->key, NULL);
+    g_variant_lookup_value (page, hw_operations[call->operation].reply->key, NULL);
   guint32 limit;
 
   if (g_variant_dict_lookup (&request, "limit", "u", &limit))

@@ -293,9 +293,8 @@ remove_record (Batch *self)
 {
   guint64 id = self->last_finished_id > 0 ? self->last_finished_id : self->submission->last_id;
   g_autoptr (GVariant) jobs =
-               headway_client_wait_for_jobs (self->queue->client, self->queue->name,
-                                             g_variant_new_parsed ("{'ids': <[%t]>}", id), 1000,
-                                             NULL, NULL);
+    headway_client_wait_for_jobs (self->queue->client, self->queue->name,
+                                  g_variant_new_parsed ("{'ids': <[%t]>}", id), 1000, NULL, NULL);
 
   if (jobs != NULL)
     hw_run_remove_folder (self->submission->record);

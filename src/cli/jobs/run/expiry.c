@@ -126,9 +126,8 @@ expire (gpointer user_data)
   g_autofree char *root = hw_run_dup_root (NULL);
   g_autofree char *stamp = root != NULL ? g_build_filename (root, "version", NULL) : NULL;
   int lock = root != NULL ? hw_run_record_open (root, "version", O_RDWR, NULL) : -1;
-  g_autoptr (GPtrArray) folders = lock >= 0 && flock (lock, LOCK_EX | LOCK_NB) == 0
-                                    ? hw_run_list_folders (NULL)
-                                    : NULL;
+  g_autoptr (GPtrArray) folders =
+    lock >= 0 && flock (lock, LOCK_EX | LOCK_NB) == 0 ? hw_run_list_folders (NULL) : NULL;
 
   for (guint i = 0; folders != NULL && i < folders->len; i++)
     expire_folder (self, folders->pdata[i]);

@@ -13,8 +13,8 @@ static gboolean
 is_missing (HwCli *cli, const char *name)
 {
   g_autoptr (GError) error = NULL;
-  [[maybe_unused]] g_autoptr (GVariant) bus = headway_client_describe_bus (hw_cli_get_client (cli),
-                                                                        name, NULL, &error);
+  [[maybe_unused]] g_autoptr (GVariant) bus =
+    headway_client_describe_bus (hw_cli_get_client (cli), name, NULL, &error);
 
   return g_error_matches (error, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_BUS);
 }

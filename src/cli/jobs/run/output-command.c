@@ -22,10 +22,10 @@ static gboolean
 is_done_or (HwRunQueue *queue, guint64 id, const char *state)
 {
   g_autoptr (GVariant) jobs =
-      headway_client_list_jobs (queue->client, queue->name,
-                                g_variant_new_parsed ("{'ids': <[%t]>, 'states': <['done', %s]>}",
-                                                      id, state),
-                                NULL, NULL);
+    headway_client_list_jobs (queue->client, queue->name,
+                              g_variant_new_parsed ("{'ids': <[%t]>, 'states': <['done', %s]>}", id,
+                                                    state),
+                              NULL, NULL);
 
   return jobs != NULL && g_variant_n_children (jobs) > 0;
 }
@@ -35,8 +35,7 @@ static HwRunJob *
 find_job (HwRunQueue *queue, guint64 id, GError **error)
 {
   g_autoptr (GVariant) bus =
-               id == 0 ? headway_client_describe_bus (queue->client, queue->name, NULL, error)
-                       : NULL;
+    id == 0 ? headway_client_describe_bus (queue->client, queue->name, NULL, error) : NULL;
 
   if (id == 0 && bus == NULL)
     return NULL;
@@ -125,8 +124,7 @@ run (HwCli *cli, gpointer user_data)
   const Options *options = user_data;
   g_autoptr (GError) error = NULL;
   g_autoptr (HwRunQueue) queue =
-               hw_run_queue_open (cli, options->words[0] != NULL ? options->words[0] : HW_RUN_QUEUE,
-                                  &error);
+    hw_run_queue_open (cli, options->words[0] != NULL ? options->words[0] : HW_RUN_QUEUE, &error);
   g_autoptr (HwRunJob) job = NULL;
 
   if (queue != NULL && options->removes && options->id == 0)

@@ -189,7 +189,7 @@ hw_run_queue_open (HwCli *cli, const char *name, GError **error)
   HeadwayClient *client = hw_cli_get_client (cli);
   g_autofree char *root = check_name (name, error) ? hw_run_dup_root (error) : NULL;
   g_autoptr (GVariant) bus =
-               root != NULL ? headway_client_describe_bus (client, name, NULL, error) : NULL;
+    root != NULL ? headway_client_describe_bus (client, name, NULL, error) : NULL;
   g_autofree char *folder = bus != NULL ? dup_folder (root, bus) : NULL;
   g_autoptr (GVariant) group = NULL;
   HwRunQueue *self;
@@ -293,7 +293,7 @@ is_new_name (HeadwayClient *client, const char *name)
 {
   g_autofree char *folder = find_youngest (name, 0);
   g_autoptr (GVariant) buses =
-               folder == NULL ? headway_client_list_buses (client, NULL, NULL) : NULL;
+    folder == NULL ? headway_client_list_buses (client, NULL, NULL) : NULL;
 
   for (gsize i = 0; buses != NULL && i < g_variant_n_children (buses); i++)
     {
@@ -564,11 +564,10 @@ HwRunJob *
 hw_run_queue_find_job (HwRunQueue *self, guint64 id, GError **error)
 {
   g_autoptr (GVariant) jobs =
-               headway_client_list_jobs (self->client, self->name,
-                                         g_variant_new_parsed ("{'ids': <[%t]>}", id), NULL, NULL);
-  g_autoptr (GVariant) listed = jobs != NULL && g_variant_n_children (jobs) > 0
-                                  ? g_variant_get_child_value (jobs, 0)
-                                  : NULL;
+    headway_client_list_jobs (self->client, self->name,
+                              g_variant_new_parsed ("{'ids': <[%t]>}", id), NULL, NULL);
+  g_autoptr (GVariant) listed =
+    jobs != NULL && g_variant_n_children (jobs) > 0 ? g_variant_get_child_value (jobs, 0) : NULL;
   HwRunJob *job = listed != NULL ? hw_run_queue_load_listed (self, listed) : NULL;
 
   /* The bus may have dropped the event of a finished job. */

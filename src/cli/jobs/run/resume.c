@@ -123,7 +123,7 @@ hw_run_prepare_retry (
   g_autoptr (HwRunQueue) queue = hw_run_queue_find (cli, bus);
   gboolean has_ids = g_variant_lookup (given, "ids", "*", NULL);
   g_autoptr (GVariant) states =
-               g_variant_ref_sink (select_states (given, correction == NULL, has_ids));
+    g_variant_ref_sink (select_states (given, correction == NULL, has_ids));
   guint64 after_id = 0;
   gint64 sum = 0;
 

@@ -204,13 +204,12 @@ static Outcome
 find_outcome (HwRunQueue *queue, guint64 id)
 {
   g_autoptr (GVariant) jobs =
-               headway_client_list_jobs (queue->client, queue->name,
-                                         g_variant_new_parsed ("{'ids': <[%t]>, 'group': <%s>}", id,
-                                                               HW_RUN_GROUP),
-                                         NULL, NULL);
-  g_autoptr (GVariant) listed = jobs != NULL && g_variant_n_children (jobs) > 0
-                                  ? g_variant_get_child_value (jobs, 0)
-                                  : NULL;
+    headway_client_list_jobs (queue->client, queue->name,
+                              g_variant_new_parsed ("{'ids': <[%t]>, 'group': <%s>}", id,
+                                                    HW_RUN_GROUP),
+                              NULL, NULL);
+  g_autoptr (GVariant) listed =
+    jobs != NULL && g_variant_n_children (jobs) > 0 ? g_variant_get_child_value (jobs, 0) : NULL;
   g_autoptr (HwRunJob) job = listed != NULL ? hw_run_queue_load_listed (queue, listed) : NULL;
   gboolean is_done = listed != NULL && hw_cli_dbus_has_text (listed, "state", "done");
 
@@ -461,13 +460,13 @@ drop_cancelled (HwRunRoster *self, GTree *set, guint max)
   guint64 ids[IDS_PER_CALL];
   guint n = list_ids (set, ids, max);
   g_autoptr (GVariant) jobs =
-               n > 0 ? headway_client_list_jobs (
-                         self->queue->client, self->queue->name,
-                         g_variant_new_parsed ("{'ids': <%@at>, 'group': <%s>, 'states': "
-                                               "<['done', 'failed', 'cancelled', 'unknown']>}",
-                                               hw_cli_ids_to_variant (ids, n), HW_RUN_GROUP),
-                         NULL, NULL)
-                     : NULL;
+    n > 0 ? headway_client_list_jobs (
+              self->queue->client, self->queue->name,
+              g_variant_new_parsed ("{'ids': <%@at>, 'group': <%s>, 'states': "
+                                    "<['done', 'failed', 'cancelled', 'unknown']>}",
+                                    hw_cli_ids_to_variant (ids, n), HW_RUN_GROUP),
+              NULL, NULL)
+          : NULL;
 
   for (gsize i = 0; jobs != NULL && i < g_variant_n_children (jobs); i++)
     {

@@ -207,7 +207,7 @@ spawn (HwRunTask *self, const char *item, int input_fd, GError **error)
 {
   const HwRunCommand *command = &self->series->command;
   g_auto (GStrv) arguments =
-            hw_run_command_expand (command, item, self->job->index + 1, self->slot);
+    hw_run_command_expand (command, item, self->job->index + 1, self->slot);
   g_autofree char *variable = g_strdup_printf (SLOT_VARIABLE "%u", self->slot);
   g_autofree char **environment = item != NULL ? add_slot (command->environment, variable) : NULL;
 
