@@ -15,13 +15,13 @@ BUILD = re.search(r"`(c\+\+ .*?)`", (ROOT / "docs/clients.md").read_text("utf-8"
 
 
 class Header(harness.Case):
-    def test_it_compiles_beside_the_macro_signals_and_keeps_it(self):
+    def test_it_compiles_as_c11_beside_the_macro_signals_and_keeps_it(self):
         folder = new_folder()
         (folder / "main.c").write_text(
             '#define signals 7\n#include <headway.h>\n_Static_assert (signals == 7, "");\n'
         )
         include = f"-I'{ROOT}/src/lib/include' $(pkg-config --cflags gio-2.0)"
-        run_strictly(f"cc -fsyntax-only {include} main.c", folder)
+        run_strictly(f"cc -std=c11 -pedantic-errors -fsyntax-only {include} main.c", folder)
 
 
 @long
