@@ -54,8 +54,6 @@ class PlatformCase(unittest.TestCase):
 class ReadmeChecks:
     """For a PlatformCase. Targets that install more come later, because they hide missing packages."""
 
-    with_results = "HEADWAY_RESULTS=/root/results"
-
     def test_1_demo(self):
         self.shell("make demo")
 
@@ -66,10 +64,5 @@ class ReadmeChecks:
         # The tests must not be disturbed by an installed Headway.
         self.shell("make install")
 
-    def test_3_check(self):
-        output = self.assert_tests_pass(f"{self.with_results} make check")
-        self.assertRegex(output, r"\n\d+ passed, 0 failed\n$")
+    def assert_has_no_servers(self):
         self.shell("command -v chromium nginx node pg_ctlcluster prometheus sphinx-build", status=1)
-
-    def test_4_deb(self):
-        self.shell("make deb")

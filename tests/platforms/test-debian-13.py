@@ -4,13 +4,26 @@
 from platform_case import PlatformCase, ReadmeChecks
 from unittest_tap import main
 
+OTHER_SUITES = """
+scripts/install-packages.sh build check check-all packages clients
+scripts/install-npm.sh
+scripts/run-tests.py --short $(scripts/list-tests.py --suites clients cluster)
+"""
+
 
 class Debian13(ReadmeChecks, PlatformCase):
     system = "trixie-test"
 
-    def test_5_check_all(self):
-        """Debian 12 has no such case, because `.ci/run` runs `make check-all` on that release."""
-        self.assert_tests_pass(f"{self.with_results} make check-all", has_node=True)
+    def test_3_check(self):
+        self.assertRegex(self.assert_tests_pass("make check"), r"\n\d+ passed, 0 failed\n$")
+        self.assert_has_no_servers()
+
+    def test_4_deb(self):
+        self.shell("DEB_BUILD_OPTIONS=nocheck make deb")
+
+    def test_5_clients_and_clusters(self):
+        """These suites depend most on the versions of the interpreters and the servers."""
+        self.assert_tests_pass(OTHER_SUITES, has_node=True)
 
 
 if __name__ == "__main__":

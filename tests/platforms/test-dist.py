@@ -34,9 +34,12 @@ unshare --net sh -ec 'python3 -c "$0"; exec "$@"' "import fcntl, socket, struct;
 class Dist(PlatformCase):
     system = "trixie-dist"
 
-    def meson_test(self):
+    def meson_test(self, names=()):
         """Returns Meson's record of each program, by name."""
-        self.shell(f"{AS_PACKAGER} meson test -C build --print-errorlogs")
+        self.shell(f"{AS_PACKAGER} meson test -C build --print-errorlogs {' '.join(names)}")
+        return self.read_records()
+
+    def read_records(self):
         lines = self.shell("cat /srv/headway/build/meson-logs/testlog.json").splitlines()
         return {record["name"].split()[-1]: record for record in map(json.loads, lines)}
 
@@ -52,7 +55,12 @@ class Dist(PlatformCase):
 
     def test_2_with_a_message_bus_and_pygobject(self):
         self.shell(f"{APT} install dbus-daemon python3-gi")
-        records = self.meson_test()
+        # The other programs have already run completely.
+        records = self.meson_test(
+            name
+            for name, record in self.read_records().items()
+            if record["result"] != "OK" or "# SKIP" in record["stdout"]
+        )
         for name in "cli-sub", "daemon-storage", "dbus-activation", "dbus-bus", "lib-api":
             self.assertEqual(records[name]["result"], "OK")
         self.assertIn("# SKIP curl is missing", records["http/docs"]["stdout"])
