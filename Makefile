@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Thin: every target is a script, or a line of Meson. PREFIX= and DESTDIR= work as everywhere.
 
-.PHONY: compiler build demo shell test coverage check check-all check-long check-platform lint bench format docs install uninstall deb packages clean
+.PHONY: compiler build demo shell test stress coverage check check-all check-long check-platform lint bench format docs install uninstall deb packages clean
 
 # A newer compiler's warnings must not stop an installation, even in a folder that `make check-all` has used.
 build:
@@ -22,6 +22,11 @@ shell:
 # AREA is one or more folders below tests/. Without it, the latest change selects the tests.
 test:
 	@scripts/test.sh $(AREA)
+
+# The test cases that the latest change has added or edited, or all since the commit SINCE, 20 times on a busy machine.
+stress:
+	@scripts/install-packages.sh build check check-all packages
+	@scripts/stress.py $(if $(SINCE),--since='$(SINCE)')
 
 coverage:
 	@scripts/test.sh --coverage $(AREA)
@@ -49,7 +54,7 @@ lint:
 	@scripts/require-node.sh
 	@scripts/install-packages.sh build check check-all
 	@scripts/install-npm.sh
-	@scripts/run-tests.py $$(scripts/list-tests.py --lint)
+	@scripts/run-tests.py $$(scripts/list-tests.py --suites lint)
 
 format:
 	@scripts/format.sh
@@ -78,7 +83,7 @@ packages:
 	@scripts/packages.sh
 
 # These stop before they install anything if the compiler is too old. A configured folder has its own, which Meson checks.
-build demo shell test coverage check check-all check-long bench lint docs install: compiler
+build demo shell test stress coverage check check-all check-long bench lint docs install: compiler
 compiler:
 	@test -f build/build.ninja || scripts/require-compiler.sh
 

@@ -5,12 +5,15 @@
 # Runs these parts of the long tests, or all of them, and goes on after a part that fails. It ends with the result of
 # each part and the commands that repeat what failed. --renew is that of run-tests.py. The part `unstable`
 # affects the exit status only if it is named.
+#
+# The programs that pass are noted in build/check-long, so that the next run leaves them out, unless a change can have
+# broken them. A run in which all parts pass deletes the notes of its parts.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-options=()
+options=(--random)
 if [[ ${1:-} == --renew ]]; then
-    options=(--renew)
+    options+=(--renew)
     shift
 fi
 scripts/install-packages.sh build check check-all packages long
@@ -35,6 +38,8 @@ scripts/install-npm.sh || echo "check-long: the npm packages are missing, so the
 unset HEADWAY_RESULTS
 export WERROR=true HEADWAY_REQUIRE_TOOLS=1
 
+records=build/check-long
+
 run_part()
 {
     local list tests
@@ -47,10 +52,11 @@ run_part()
     fi
     list=$(scripts/list-tests.py --part "$1") || return
     mapfile -t tests <<< "$list"
-    scripts/run-tests.py "${options[@]}" "${tests[@]}"
+    scripts/run-tests.py "${options[@]}" --resume="$records/$1" "${tests[@]}"
 }
 
 log=$(mktemp)
+parts=("$@")
 unfinished=("$@")
 summary=()
 repeats=()
@@ -59,8 +65,11 @@ finish()
 {
     rm -f "$log"
     printf '%s\n' "" "${summary[@]}"
-    [[ ${#unfinished[@]} -eq 0 ]] && return
-    echo "To go on with the parts that have not passed: make check-long PART=\"${unfinished[*]}\""
+    if [[ ${#unfinished[@]} -eq 0 ]]; then
+        rm -f "${parts[@]/#/$records/}"
+        return
+    fi
+    echo "These parts have not passed: ${unfinished[*]}. The same command goes on where this run has failed."
     [[ ${#repeats[@]} -eq 0 ]] || echo "To repeat what failed: scripts/run-tests.py ${repeats[*]}"
     exit 1
 }

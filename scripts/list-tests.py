@@ -33,7 +33,8 @@ def in_areas(programs: list[Program], areas: list[str]) -> list[Program]:
 def for_change(programs: list[Program]) -> list[Program]:
     # test.sh runs the linters itself, on the changed files.
     affected = changes.select(
-        [program for program in programs if program.name != "lint-linters"], changes.changed_files()
+        [program for program in programs if program.name != "lint-linters"],
+        changes.changed_files(changes.find_base()),
     )
     return [program for program in programs if program in affected or program.name in QUICK_LINTS]
 
@@ -60,7 +61,7 @@ def main() -> list[str]:
     )
     choice.add_argument("--check", action="store_true", help="those of `make check`")
     choice.add_argument("--check-all", action="store_true", help="those of `make check-all`")
-    choice.add_argument("--lint", action="store_true", help="those of `make lint`")
+    choice.add_argument("--suites", nargs="+", metavar="SUITE", help="those of these suites")
     choice.add_argument(
         "--part", choices=plans.PARTS, help="those of this part of `make check-long`"
     )
@@ -69,13 +70,13 @@ def main() -> list[str]:
     if arguments.parts:
         return list(plans.PARTS)
     if arguments.changed_files:
-        return changes.changed_files()
+        return changes.changed_files(changes.find_base())
     if arguments.check:
         programs = plans.check()
     elif arguments.check_all:
         programs = plans.check_all()
-    elif arguments.lint:
-        programs = plans.in_suites("build", {"lint"})
+    elif arguments.suites:
+        programs = plans.in_suites("build", set(arguments.suites))
     elif arguments.part:
         programs = plans.PARTS[arguments.part]()
     elif arguments.changed:

@@ -3,13 +3,13 @@
 """Builds and runs test programs, and prints a line for each.
 
 A test is FOLDER/PROGRAM, such as build/cli-sub, or one of its cases, as in
-build/cli-run:Batch.test_halt. A GTest program takes a random seed as @SEED at the end. The output
-of each program is kept in FOLDER/test-logs. The summary
-"N passed, N failed" counts cases, and a program that fails as a whole, by a crash or a leak, as one
-more. With CI=true a skipped case is a failed one, unless its reason begins with "only with", and so
-names another version of a tool. With HEADWAY_REQUIRE_TOOLS=1 on Debian 12 or 13, so is a case that
-is skipped because a tool "is missing". The summary also names each case that @stretched had to
-repeat, because the failure that caused it may be an intermittent fault.
+build/cli-run:Batch.test_halt. Its random choices are the same in each run, unless it gets
+another seed, as in build/ring@42. The output of each program is kept in FOLDER/test-logs. The
+summary "N passed, N failed" counts cases, and a program that fails as a whole, by a crash or a
+leak, as one more. With CI=true a skipped case is a failed one, unless its reason begins with "only
+with", and so names another version of a tool. With HEADWAY_REQUIRE_TOOLS=1 on Debian 12 or 13, so
+is a case that is skipped because a tool "is missing". The summary also names each case that
+@stretched had to repeat, because the failure that caused it may be an intermittent fault.
 
 If HEADWAY_RESULTS names a file, each result is added to it. A program whose result is already there
 does not run again, but counts in the summary and the exit status.
@@ -19,6 +19,7 @@ import dataclasses
 import os
 import pathlib
 import platform
+import random
 import re
 import shlex
 import subprocess
@@ -97,14 +98,13 @@ def explain(result: Result) -> None:
 
 def addresses_to_repeat(result: Result) -> list[str]:
     """The failed case if there is only one and it can be named, and otherwise its program."""
-    program = dataclasses.replace(result.program, seed=result.seed)
     if (
         result.failed == failures(result)
         and len(result.failed) == 1
         and re.fullmatch(r"[\w./-]+", result.failed[0])
     ):
-        return [dataclasses.replace(program, case=result.failed[0]).address]
-    return [program.address]
+        return [dataclasses.replace(result.program, case=result.failed[0]).address]
+    return [result.program.address]
 
 
 def summarize(results: list[Result], options: list[str]) -> None:
@@ -125,7 +125,9 @@ def summarize(results: list[Result], options: list[str]) -> None:
         print(f"skipped: {line}")
     for result in results:
         for line in result.repeated:
-            print(f"repeated: {result.program.address}:{line}")
+            case, _, cause = line.partition(", after ")
+            address = dataclasses.replace(result.program, case=case).address
+            print(f"repeated: {address}, after {cause}")
     # A log of CI may be kept from its end only, so the failures come last.
     for result in bad:
         explain(result)
@@ -164,6 +166,13 @@ def main() -> int:
         action="store_true",
         help="measure the programs, and write tests/processor-use.txt",
     )
+    parser.add_argument("--random", action="store_true", help="give each program a random seed")
+    parser.add_argument(
+        "--resume",
+        metavar="FILE",
+        help="note the programs that pass in this file, and count those that it has instead of "
+        "running them, unless a change can have broken them",
+    )
     parser.add_argument("tests", nargs="+", metavar="TEST")
     arguments = parser.parse_args()
     try:
@@ -175,8 +184,18 @@ def main() -> int:
     # A test that runs this script must not add to the file.
     record = os.environ.pop("HEADWAY_RESULTS", "")
     results = records.read(record, chosen) if record else []
+    passes = records.Passes(arguments.resume) if arguments.resume else None
+    if passes and (valid := passes.read(chosen)):
+        print(f"{len(valid)} of {len(chosen)} programs have already passed; see {arguments.resume}")
+        results += valid
+    n_earlier = len(results)
     finished = {result.program.address for result in results}
     remaining = [program for program in chosen if program.address not in finished]
+    if arguments.random:
+        remaining = [
+            dataclasses.replace(program, seed=random.randint(0, programs.SEED_MAX))
+            for program in remaining
+        ]
     if not programs.build(remaining):
         return 1
 
@@ -189,6 +208,8 @@ def main() -> int:
         save_log(result)
         if record:
             records.append(record, result)
+        if passes and not failures(result):
+            passes.add(result)
         minutes, seconds = divmod(int(time.monotonic() - began), 60)
         verdict = "FAILED" if failures(result) else "ok" if result.passed else "skipped"
         print(
@@ -196,7 +217,7 @@ def main() -> int:
             flush=True,
         )
     if arguments.renew:
-        schedule.renew_table(results)
+        schedule.renew_table(results[n_earlier:])
     summarize(
         results,
         ["--short"] * arguments.short

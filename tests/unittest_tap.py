@@ -127,6 +127,14 @@ def requested_names() -> list[str]:
     return os.environ.pop("HEADWAY_CASE", "").split() or sys.argv[1:]
 
 
+def list_if_requested(names: Iterable[str]) -> None:
+    """With HEADWAY_LIST, prints the names of the cases and exits, before anything is started."""
+    if "HEADWAY_LIST" in os.environ:
+        for name in names:
+            print("case", name)
+        sys.exit(0)
+
+
 def run(suite: unittest.TestSuite) -> None:
     """Runs the cases in their order, and exits."""
     if suite.countTestCases() == 0:
@@ -153,7 +161,9 @@ def select_functions(functions: Iterable[Callable[..., Any]], default: bool = no
     is_exact = bool(os.environ.get("HEADWAY_CASE"))
     words = [word.replace("_", "-") for word in requested_names()]
     if not words:
-        return {name: each for name, each in named.items() if is_selected(each, default)}
+        selected = {name: each for name, each in named.items() if is_selected(each, default)}
+        list_if_requested(selected)
+        return selected
     parts = [word for word in words if word not in named and not is_exact]
     chosen = {name: each for name, each in named.items() if name in words or any(part in name for part in parts)}
     if not chosen:
@@ -175,4 +185,6 @@ def main(lack: str = "") -> None:
     if names := requested_names():
         run(SuiteLoader().loadTestsFromNames(names, module))
     else:
-        run(SuiteLoader().loadTestsFromModule(module))
+        suite = SuiteLoader().loadTestsFromModule(module)
+        list_if_requested(case.id().split(".", 1)[1] for group in suite for case in group)
+        run(suite)

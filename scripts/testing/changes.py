@@ -5,10 +5,12 @@ import pathlib
 import re
 import subprocess
 import sys
+import tempfile
 
 from .programs import ROOT, Program
 
 COMMAND = "src/cli/headway"
+PACKAGING = {"platforms", "portability", "system"}
 # A file affects the tests of these areas, and those that need this target. The first row that
 # matches counts. A file that matches none goes into headwayd or into every build, and so affects
 # all tests.
@@ -18,6 +20,10 @@ AFFECTED = [
     ("src/clients/", {"packages", "celery", "clients", "cluster", "ledger", "bench"}, None),
     ("src/cluster/", {"cluster", "daemon", "ledger"}, None),
     ("scripts/testing/", {"lint"}, None),
+    ("scripts/", PACKAGING, None),
+    ("debian/", PACKAGING, None),
+    ("Containerfile", PACKAGING, None),
+    ("Makefile", PACKAGING, None),
     ("data/page/", {"clients", "daemon"}, None),
     ("docs/examples/", {"clients", "lib"}, None),
 ]
@@ -26,6 +32,8 @@ NAMED_ONLY = re.compile(
     r"(docs|debian|po|scripts|tests/(?!support/)\w+|\.ci)/"
     r"|(tests/)?[^/]*\.md$|\.[^/]*$|(COPYING|Containerfile|Makefile)$"
 )
+# Such a file affects only the programs that run, import or name it.
+TEST_SCRIPT = re.compile(r"tests/\w+/test-[^/]*\.(py|sh)")
 
 
 def git(*arguments: str) -> list[str]:
@@ -35,11 +43,31 @@ def git(*arguments: str) -> list[str]:
     return done.stdout.split("\0")[:-1]
 
 
-def changed_files() -> list[str]:
-    """Those of the uncommitted change, or else of the last commit."""
-    names = ["--name-only", "--no-renames"]
-    uncommitted = git("diff", *names, "HEAD") + git("ls-files", "--others", "--exclude-standard")
-    return uncommitted or git("show", *names, "--format=", "--first-parent")
+def changed_files(base: str) -> list[str]:
+    """Those that differ from the commit @base, whether they are committed or not."""
+    untracked = git("ls-files", "--others", "--exclude-standard")
+    return git("diff", "--name-only", "--no-renames", base) + untracked
+
+
+def find_base() -> str:
+    """The commit before the uncommitted change, or else before the last commit."""
+    return "HEAD" if changed_files("HEAD") else "HEAD^"
+
+
+def take_snapshot() -> str:
+    """Returns the id of a git tree with the sources as they are, or "" outside a repository."""
+    script = "git read-tree HEAD && git add --all && git write-tree"
+    with tempfile.TemporaryDirectory() as folder:
+        env = {**os.environ, "GIT_INDEX_FILE": f"{folder}/index"}
+        done = subprocess.run(script, shell=True, cwd=ROOT, env=env, capture_output=True, text=True)
+    return done.stdout.strip()
+
+
+def compare_snapshots(old: str, new: str) -> list[str] | None:
+    """Returns the files that differ, or None if git does not have both snapshots."""
+    command = ["git", "-C", ROOT, "diff", "--name-only", "--no-renames", "-z", old, new, "--"]
+    done = subprocess.run(command, capture_output=True, text=True) if new else None
+    return done.stdout.split("\0")[:-1] if done and done.returncode == 0 else None
 
 
 def with_their_users(paths: list[str]) -> set[str]:
@@ -70,6 +98,8 @@ def affects(path: str, program: Program) -> bool:
     for start, areas, target in AFFECTED:
         if path.startswith(start):
             return program.area in areas or target in program.targets
+    if TEST_SCRIPT.fullmatch(path):
+        return False
     return not NAMED_ONLY.match(path) or path.startswith(f"tests/{program.area}/")
 
 

@@ -6,7 +6,6 @@ import ctypes
 import dataclasses
 import os
 import pathlib
-import random
 import re
 import resource
 import signal
@@ -36,7 +35,7 @@ TAP_CASE = re.compile(
 # @stretched in tests/timing.py prints this before the line of its case.
 REPETITION = re.compile(r"(?m)^# again with longer times, after: (.*)")
 TAP_BAIL_OUT = re.compile(r"(?m)^Bail out!")
-GTEST_SEED = re.compile(r"(?m)^# random seed: (\w+)")
+GTEST_HEADER = re.compile(r"(?m)^# random seed: ")
 TAP_PLAN = re.compile(r"(?m)^1\.\.(\d+)(.*)")
 
 
@@ -51,7 +50,6 @@ class Result:
     skipped: list[str] = dataclasses.field(default_factory=list)
     repeated: list[str] = dataclasses.field(default_factory=list)  # each with its failure
     problem: str = ""  # what is wrong with the program as a whole, such as a crash or a leak
-    seed: str = ""  # of a GTest program
 
 
 def set_process_option(option: int, value: int) -> None:
@@ -102,21 +100,17 @@ def read_cases(result: Result, text: str, status: int) -> None:
         (result.failed if is_failed else result.skipped if skip else result.passed).append(
             (name or number) + skip
         )
-    plan, seed = TAP_PLAN.search(text), GTEST_SEED.search(text)
-    result.seed = seed[1] if seed else ""
+    plan = TAP_PLAN.search(text)
+    has_gtest_aborted = status == -signal.SIGABRT and GTEST_HEADER.search(text) is not None
     result.repeated = find_repetitions(text)
     if status == STATUS_SKIPPED or (
         status == 0 and plan is not None and plan[1] == "0" and not result.program.case
     ):
         result.skipped.append("all cases" + (plan[2] if plan else ""))
-    elif seed and status == -signal.SIGABRT and cases and cases[-1][:2] == ("not ", ""):
+    elif has_gtest_aborted and cases and cases[-1][:2] == ("not ", ""):
         # Since GLib 2.76, the line has no number, and the message follows the name.
         result.failed[-1] = result.failed[-1].partition(" - ")[0]
-    elif (
-        seed
-        and status == -signal.SIGABRT
-        and (case := find_aborted_case(result.program, len(cases)))
-    ):
+    elif has_gtest_aborted and (case := find_aborted_case(result.program, len(cases))):
         result.failed.append(case)
     elif status < 0:
         result.problem = f"killed by signal {-status} ({signal.strsignal(-status)})"
@@ -138,18 +132,21 @@ def read_cases(result: Result, text: str, status: int) -> None:
 
 def launch(program: Program) -> subprocess.Popen[bytes]:
     # As under `meson test`, the C library fills memory that is new or freed.
-    filler = 0 if program.area in FOREIGN_AREAS else random.SystemRandom().randint(1, 255)
+    filler = 0 if program.area in FOREIGN_AREAS else program.seed * 0xA5 % 255 or 1
     env = {
         "MALLOC_PERTURB_": str(filler),
         **(SANITIZER_ENV if program.is_sanitized else {}),
         **os.environ,
         **program.env,
+        "HEADWAY_SEED": str(program.seed),
+        "PYTHONHASHSEED": str(program.seed),
     }
     # The command would find the developer's own headwayd there whenever that of a test is stopped.
     if env.get("XDG_RUNTIME_DIR") == f"/run/user/{os.getuid()}":
         env["XDG_RUNTIME_DIR"] += "/headway-tests"
         os.makedirs(env["XDG_RUNTIME_DIR"], mode=0o700, exist_ok=True)
-    command = [*program.command, *([f"--seed={program.seed}"] if program.seed else [])]
+    gtest_seed = "--seed=R02S" + f"{program.seed:08x}" * 4
+    command = [gtest_seed if word.startswith("--seed=R02S") else word for word in program.command]
     if program.case.startswith("/"):
         command += ["-p", program.case]
     elif program.case:

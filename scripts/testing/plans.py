@@ -2,9 +2,12 @@
 """Which test programs `make check`, `make check-all` and each part of `make check-long` run, and
 in which build folder.
 """
+import pathlib
+import re
 from collections.abc import Callable
 
-from .programs import Program, default_names, programs_in
+from . import changes
+from .programs import ROOT, Program, default_names, programs_in
 
 UNITS = {"unit", "fuzz"}
 # The part `daemon` has the long tests of all other areas, so that a new area is not left out.
@@ -18,6 +21,8 @@ LONG_AREAS = {
     "platforms": {"platforms"},
 }
 SANITIZED_CLIENT_AREAS = {"cli", "cluster", "lib"}
+# A test file with one of these skips a case or an assertion under the sanitizers.
+SANITIZER_EXCEPTION = r"(?<!def )is_sanitized|SANITIZE|[\"']preloading|faketime"
 
 
 def in_suites(folder: str, suites: set[str]) -> list[Program]:
@@ -35,10 +40,34 @@ def check() -> list[Program]:
     return [programs[name] for name in default_names("build")]
 
 
+def scripts_with(pattern: str) -> set[str]:
+    """Also has the scripts that use such a script. tests/support only defines what they use."""
+    paths = [
+        str(path.relative_to(ROOT))
+        for path in pathlib.Path(ROOT).glob("tests/*/*.py")
+        if path.parent.name != "support" and re.search(pattern, path.read_text(encoding="utf-8"))
+    ]
+    return changes.with_their_users(paths)
+
+
 def check_all() -> list[Program]:
-    """Fuzz tests find little without the sanitizers."""
-    plain = [program for program in usual("build") if "fuzz" not in program.suites]
-    return plain + in_suites("build-asan", UNITS) + sanitized_tests(of_clients=False)
+    """An extended integration test that runs completely under the sanitizers runs only there.
+
+    So do the fuzz tests, which find little without them.
+    """
+    sanitized = sanitized_tests(of_clients=False)
+    exceptions = scripts_with(SANITIZER_EXCEPTION)
+    covered = {
+        program.name
+        for program in sanitized
+        if "extended" in program.suites and exceptions.isdisjoint(program.files)
+    }
+    plain = [
+        program
+        for program in usual("build")
+        if "fuzz" not in program.suites and program.name not in covered
+    ]
+    return plain + in_suites("build-asan", UNITS) + sanitized
 
 
 def full_units() -> list[Program]:
@@ -65,6 +94,16 @@ def sanitized_tests(of_clients: bool) -> list[Program]:
     ]
 
 
+def daemon_tests() -> list[Program]:
+    """Also has the programs that `make check-all` runs under the sanitizers at a smaller size."""
+    shortened = scripts_with(r"\bIS_SHORT\b")
+    return long_tests("daemon") + [
+        program
+        for program in sanitized_tests(of_clients=False)
+        if shortened.intersection(program.files)
+    ]
+
+
 def platform_tests(*names: str) -> list[Program]:
     return [
         program
@@ -75,14 +114,13 @@ def platform_tests(*names: str) -> list[Program]:
 
 PARTS: dict[str, Callable[[], list[Program]]] = {
     "units": full_units,
-    "daemon": lambda: long_tests("daemon"),
+    "daemon": daemon_tests,
     "cluster": lambda: long_tests("cluster"),
     "clients": lambda: long_tests("clients"),
     "celery": lambda: long_tests("celery"),
     "ledger": lambda: long_tests("ledger"),
     "memory": lambda: long_tests("memory"),
     "system": lambda: long_tests("system"),
-    "sanitized-daemon": lambda: sanitized_tests(of_clients=False),
     "sanitized-clients": lambda: sanitized_tests(of_clients=True),
     "debian-12": lambda: platform_tests("debian-12"),
     "debian-13": lambda: platform_tests("debian-13"),

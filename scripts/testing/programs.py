@@ -8,6 +8,8 @@ import subprocess
 from typing import Any
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.realpath(__file__))))
+FIXED_SEED = 1
+SEED_MAX = 2**32 - 1  # of PYTHONHASHSEED, and of each quarter of the seed of GTest
 
 
 @dataclasses.dataclass(frozen=True)
@@ -23,7 +25,7 @@ class Program:
     is_alone: bool
     is_sanitized: bool
     case: str = ""  # empty for all of its cases
-    seed: str = ""  # of a GTest program; empty for a random one
+    seed: int = FIXED_SEED  # of all its random choices
 
     @property
     def address(self) -> str:
@@ -31,7 +33,7 @@ class Program:
         return (
             f"{self.folder}/{self.name}"
             + (f":{self.case}" if self.case else "")
-            + (f"@{self.seed}" if self.seed else "")
+            + (f"@{self.seed}" if self.seed != FIXED_SEED else "")
         )
 
     @property
@@ -101,12 +103,14 @@ def find(address: str) -> Program:
     folder, _, name = path.partition("/")
     if not name or not folder.startswith("build"):
         raise LookupError(f'"{address}" is no test; expected FOLDER/PROGRAM, such as build/cli-sub')
+    if seed and not (seed.isdecimal() and int(seed) <= SEED_MAX):
+        raise LookupError(f'"{seed}" is no seed; expected a whole number up to {SEED_MAX}')
     if name not in programs_in(folder):
         raise LookupError(
             f'{folder} has no test program "{name}"; '
             f"`meson test -C {folder} --setup=full --list` shows them"
         )
-    return dataclasses.replace(programs_in(folder)[name], case=case, seed=seed)
+    return dataclasses.replace(programs_in(folder)[name], case=case, seed=int(seed or FIXED_SEED))
 
 
 def build(programs: list[Program]) -> bool:

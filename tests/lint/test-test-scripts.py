@@ -23,6 +23,8 @@ PROGRAMS = {
     "http/log": ("http", "integration", False),
     "http/log-long": ("http", "long", False),
     "daemon-access": ("daemon", "integration extended", True),
+    "daemon-clock": ("daemon", "integration extended", False),
+    "daemon-sizes": ("daemon", "integration", False),
     "cli-sub": ("cli", "integration", True),
     "cluster-long": ("cluster", "long", False),
     "celery-workers": ("celery", "clients", False),
@@ -30,8 +32,13 @@ PROGRAMS = {
     "lint-linters": ("lint", "lint", False),
 }
 USUAL = {name for name, (_, suite, _) in PROGRAMS.items() if suite != "long"}
-ALL = {f"build/{name}" for name in USUAL} | {
-    f"build-asan/{name}" for name in ("ring", "http/log", "daemon-access")
+# These programs are Python scripts, and the others are shell scripts.
+IN_PYTHON = {
+    "daemon-clock": "import clock_case\nprint('1..1\\nok 1 A.test_a')",
+    "daemon-sizes": "IS_SHORT = True\nprint('1..1\\nok 1 A.test_a')",
+}
+ALL = {f"build/{name}" for name in USUAL - {"daemon-access"}} | {
+    f"build-asan/{name}" for name in ("ring", "http/log", "daemon-access", *IN_PYTHON)
 }
 ALWAYS = {"lint-source-rules"}
 BUILD_SCRIPT = """#!/bin/sh
@@ -64,7 +71,7 @@ class Project(unittest.TestCase):
         cls.write("scripts/build.sh", BUILD_SCRIPT)
         cls.write("scripts/install-packages.sh", '#!/bin/sh\necho "$@" >> installed\n')
         cls.write("scripts/install-npm.sh", "#!/bin/sh\necho npm >> installed\n")
-        cls.write(".gitignore", "/build*/\n")
+        cls.write(".gitignore", "/build*/\n/installed\n/runs\n__pycache__/\n")
         cls.write("tests/processor-use.txt", "# The header.\n")
         cls.write(
             "src/cli/meson.build",
@@ -79,12 +86,16 @@ class Project(unittest.TestCase):
             "exclude_suites: ['clients', 'extended', 'lint', 'long'])",
         ]
         for name, (_, suite, needs_command) in PROGRAMS.items():
-            cls.write(cls.script_of(name), PASSING)
+            cls.write(cls.script_of(name), IN_PYTHON.get(name, PASSING))
+            interpreter = sys.executable if name in IN_PYTHON else "sh"
+            seed = "'--seed=R02S1'" if name == "ring" else ""
             lines.append(
-                f"test('{name}', find_program('sh'), args: files('{cls.script_of(name)}'), suite: {suite.split()}, protocol: 'tap', "
+                f"test('{name}', find_program('{interpreter}'), "
+                f"args: [files('{cls.script_of(name)}'), {seed}], suite: {suite.split()}, protocol: 'tap', "
                 f"timeout: 600, depends: [{'command' if needs_command else ''}])"
             )
         cls.write("meson.build", "\n".join(lines))
+        cls.write("tests/daemon/clock_case.py", 'REQUIREMENT = "libfaketime"\n')
         cls.write("src/http/log.c")
         cls.git("init")
         cls.commit()
@@ -93,11 +104,13 @@ class Project(unittest.TestCase):
 
     def tearDown(self):
         self.git("reset", "--hard")
-        self.git("clean", "--force", "-d")
+        self.git("clean", "--force", "-d", "-x", "--exclude=/build*/")
+        shutil.rmtree(self.root / "build/check-long", ignore_errors=True)
 
     @staticmethod
     def script_of(name):
-        return f'tests/{PROGRAMS[name][0]}/test-{name.replace("/", "-")}.sh'
+        suffix = "py" if name in IN_PYTHON else "sh"
+        return f'tests/{PROGRAMS[name][0]}/test-{name.replace("/", "-")}.{suffix}'
 
     @classmethod
     def write(cls, path, text="text\n"):
@@ -122,6 +135,13 @@ class Project(unittest.TestCase):
     def commit(cls):
         cls.git("add", ".")
         cls.git("commit", "--message=change")
+
+    def take_runs(self):
+        """Returns the lines that programs have added to the file `runs` since the last call."""
+        path = self.root / "runs"
+        lines = path.read_text().splitlines() if path.exists() else []
+        path.unlink(missing_ok=True)
+        return lines
 
     def call(self, *command, **env):
         inherited = {
@@ -188,8 +208,31 @@ class Selection(Project):
 
     def test_the_checks_select_by_suite_whatever_has_changed(self):
         self.write("README.md")
-        self.assertEqual(self.listed("--check"), {"build/ring", "build/http/log", "build/cli-sub"})
+        quick = {"build/ring", "build/http/log", "build/daemon-sizes", "build/cli-sub"}
+        self.assertEqual(self.listed("--check"), quick)
         self.assertEqual(self.listed("--check-all"), ALL)
+
+    def test_an_extended_program_runs_plainly_only_if_the_sanitizers_skip_a_part_of_it(self):
+        self.assertIn("build/daemon-clock", self.listed("--check-all"))
+        for text, runs_plainly in (
+            ("", False),
+            ("def is_sanitized(pid): pass", False),
+            ("assert is_sanitized(pid) or growth < limit", True),
+            ("if not IS_SANITIZED: check()", True),
+            ("@needs('preloading')", True),
+        ):
+            self.write("tests/daemon/clock_case.py", text)
+            listed = self.listed("--check-all")
+            self.assertEqual("build/daemon-clock" in listed, runs_plainly, text)
+            self.assertIn("build-asan/daemon-clock", listed)
+
+    def test_a_program_that_ci_shortens_has_its_full_size_in_a_long_part(self):
+        expected = {"build/http/log-long", "build-asan/daemon-sizes"}
+        self.assertEqual(self.listed("--part", "daemon"), expected)
+
+    def test_a_test_script_selects_only_its_own_program(self):
+        self.write(self.script_of("daemon-access"))
+        self.assertEqual(self.listed("--changed"), ALWAYS | {"daemon-access"})
 
     def test_each_long_program_is_in_one_part(self):
         listed = [
@@ -225,11 +268,11 @@ class Running(Project):
 
     def test_the_summary_names_a_case_that_passed_only_with_longer_times(self):
         self.write(self.script_of("http/log-long"), STRETCHED)
-        line = "repeated: build/http/log-long:A.test_b, after AssertionError: too late\n"
+        line = r"repeated: build/http/log-long:A.test_b@\d+, after AssertionError: too late\n"
         done = self.call("scripts/check-long.sh", "daemon")
         self.assertEqual(done.returncode, 0, done.stderr)
-        self.assertIn(f"\n{line}3 passed, 0 failed\n", done.stdout)
-        self.assertTrue(done.stdout.endswith(f" minutes\n    {line}"), done.stdout)
+        self.assertRegex(done.stdout, f"\n{line}4 passed, 0 failed\n")
+        self.assertRegex(done.stdout, f" minutes\n    {line}$")
 
     def test_the_last_line_repeats_only_the_failed_case(self):
         output = self.run_one(SECOND_FAILS, "--short")
@@ -297,17 +340,31 @@ class Running(Project):
 
     def test_a_failed_assertion_of_gtest_is_repeated_with_its_seed(self):
         script = """echo '# random seed: R02Sab'; echo 1..3
-            case "$*" in -l) printf '/a\\n/b\\n/c\\n'; exit;; '') echo ok 1 /a;; *) echo "# $*";; esac
+            case "$*" in *-l) printf '/a\\n/b\\n/c\\n'; exit;; *-p*) echo "# $*";; *) echo ok 1 /a;; esac
             echo 'Bail out! assertion failed'; kill -ABRT $$"""
-        self.assertRegex(self.run_one(script), r"1 passed, 1 failed\n.* build/ring:/b@R02Sab\n$")
+        ending = r"1 passed, 1 failed\n.* build/ring:/b@\d+\n$"
+        self.assertRegex(self.run_one(script, "--random"), ending)
         self.assertIn(
-            "# --seed=R02Sab -p /b\n",
-            self.call("scripts/run-tests.py", "build/ring:/b@R02Sab").stdout,
+            f"# --seed=R02S{'000000ab' * 4} -p /b\n",
+            self.call("scripts/run-tests.py", "build/ring:/b@171").stdout,
         )
         newer = script.replace(
             "echo 'Bail out!", "echo 'not ok /b - assertion failed'; echo 'Bail out!"
         )
-        self.assertRegex(self.run_one(newer), r"1 passed, 1 failed\n.* build/ring:/b@R02Sab\n$")
+        self.assertRegex(self.run_one(newer, "--random"), ending)
+
+    def test_only_the_long_check_has_random_seeds(self):
+        note = f'echo "$HEADWAY_SEED $PYTHONHASHSEED $MALLOC_PERTURB_ $*" >> ../runs; {PASSING}'
+        self.write(self.script_of("ring"), note)
+        self.write(self.script_of("cluster-long"), note)
+        for command, n_different in (["make", "check"], 1), (
+            ["make", "check-long", "PART=cluster"],
+            2,
+        ):
+            for _ in range(2):
+                self.assertEqual(self.call(*command).returncode, 0)
+            self.assertEqual(len(set(self.take_runs())), n_different)
+        self.assertIn("is no seed", self.call("scripts/run-tests.py", "build/ring@R02S1").stderr)
 
     def test_a_signal_to_the_runner_stops_its_programs(self):
         self.write(
@@ -371,7 +428,7 @@ class Running(Project):
         )
 
     def test_the_quick_check_installs_only_its_own_packages(self):
-        self.assertRegex(self.call("make", "check").stdout, r"\n3 passed, 0 failed\n$")
+        self.assertRegex(self.call("make", "check").stdout, r"\n4 passed, 0 failed\n$")
         self.assertEqual((self.root / "installed").read_text(), "build check\n")
 
     def test_targets_that_need_node_say_so_before_they_install_anything(self):
@@ -393,10 +450,13 @@ class Running(Project):
     def test_ci_runs_each_program_once_in_each_build_and_counts_all(self):
         for name in USUAL:
             note = f'echo "${{PWD##*/}}/{name}$HEADWAY_RESULTS" >> ../runs'
-            self.write(self.script_of(name), f"{note}; {PASSING}")
+            script = f"{note}; {PASSING}"
+            if name in IN_PYTHON:
+                script = f"import os; os.system({note!r})\n{IN_PYTHON[name]}"
+            self.write(self.script_of(name), script)
         done = self.call("bash", ".ci/run")
         self.assertEqual(done.returncode, 0, done.stderr)
-        self.assertCountEqual((self.root / "runs").read_text().split(), ALL)
+        self.assertCountEqual(self.take_runs(), ALL)
         self.assertEqual(done.stdout.splitlines()[-1], f"{len(ALL)} passed, 0 failed")
 
     def test_ci_ends_with_a_failure_of_either_step(self):
@@ -420,8 +480,8 @@ class Running(Project):
         self.assertEqual(done.returncode, 1, done.stderr)
         self.assertRegex(
             "\n".join(done.stdout.splitlines()[-4:]),
-            r"daemon: 1 passed, 1 failed, in .*\ncluster: 1 passed, 0 failed, in .*\n"
-            r'.*: make check-long PART="daemon"\n.*: scripts/run-tests.py build/http/log-long:A.test_b$',
+            r"daemon: 2 passed, 1 failed, in .*\ncluster: 1 passed, 0 failed, in .*\n"
+            r".* not passed: daemon\. .*\n.*: scripts/run-tests.py build/http/log-long:A.test_b@\d+$",
         )
         self.assertEqual(self.call("scripts/check-long.sh", "cluster").returncode, 0)
         self.write("scripts/testing/plans.py", "import missing")
@@ -430,6 +490,108 @@ class Running(Project):
         self.assertIn(
             "expected one of: units", self.call("scripts/check-long.sh", "nothing").stderr
         )
+
+
+class Resuming(Project):
+    """The program of the part `cluster` passes, and that of the part `daemon` fails at first."""
+
+    def setUp(self):
+        self.write(self.script_of("cluster-long"), f"echo cluster >> ../runs; {PASSING}")
+        self.write(self.script_of("http/log-long"), f"echo log >> ../runs; {SECOND_FAILS}")
+        self.assertEqual(self.check(status=1), ["cluster", "log"])
+
+    def check(self, status):
+        self.done = self.call("scripts/check-long.sh", "cluster", "daemon")
+        self.assertEqual(self.done.returncode, status, self.done.stdout + self.done.stderr)
+        return self.take_runs()
+
+    def test_what_has_passed_is_counted_until_all_has_passed(self):
+        self.assertEqual(self.check(status=1), ["log"])
+        self.write(self.script_of("http/log-long"), f"echo log >> ../runs; {PASSING}")
+        self.write("README.md")
+        self.assertEqual(self.check(status=0), ["log"])
+        self.assertIn("\ncluster: 1 passed, 0 failed", self.done.stdout)
+        self.assertEqual(self.check(status=0), ["cluster", "log"])
+
+    def test_a_change_that_can_break_a_program_makes_it_run_again(self):
+        for path in (
+            "src/cli/sub.c",
+            "tests/support/sizes.py",
+            "tests/cluster/servers.py",
+            self.script_of("cluster-long"),
+        ):
+            (self.root / path).parent.mkdir(exist_ok=True)
+            with open(self.root / path, "a") as file:
+                file.write("\n# edited\n")
+            self.assertEqual(self.check(status=1), ["cluster", "log"], path)
+
+    def test_without_a_repository_nothing_is_left_out(self):
+        self.call("scripts/check-long.sh", "cluster", GIT_DIR="missing")
+        self.assertEqual(self.take_runs(), ["cluster"])
+
+
+class Stress(Project):
+    SCRIPT = f"""
+import os, pathlib, sys, unittest
+sys.path.append({str(TESTS)!r})
+import unittest_tap
+class Base:
+    def tearDown(self):
+        runner = pathlib.Path(f"/proc/{{os.getppid()}}/stat").read_text().split()[3]
+        children = pathlib.Path(f"/proc/{{runner}}/task/{{runner}}/children").read_text().split()
+        with open("../runs", "a") as file:
+            print(self.id(), os.environ["HEADWAY_SEED"], *children, file=file)
+    def test_inherited(self): pass
+class A(Base, unittest.TestCase):
+    def test_old(self): pass
+    # more
+unittest_tap.main()
+"""
+
+    def setUp(self):
+        self.write(self.script_of("daemon-sizes"), self.SCRIPT)
+        self.commit()
+        self.addCleanup(self.git, "reset", "--hard", "HEAD^")
+
+    def stress(self, *edits, status=0):
+        """Returns the words that each run has noted."""
+        script = self.SCRIPT
+        for old, new in edits:
+            script = script.replace(old, new)
+        self.write(self.script_of("daemon-sizes"), script)
+        self.done = self.call("scripts/stress.py", "--runs=2")
+        self.assertEqual(self.done.returncode, status, self.done.stdout + self.done.stderr)
+        return [line.removeprefix("__main__.").split() for line in self.take_runs()]
+
+    def test_new_and_edited_cases_run_with_each_seed_beside_a_load(self):
+        runs = self.stress(
+            ("# more", "def test_new(self): pass"),
+            ("test_inherited(self): pass", "test_inherited(self): return"),
+        )
+        self.assertCountEqual(
+            [run[:2] for run in runs],
+            [[f"A.test_{name}", seed] for name in ("new", "inherited") for seed in "12"],
+        )
+        load = set.intersection(*(set(run[2:]) for run in runs))
+        self.assertEqual(len(load), len(os.sched_getaffinity(0)))
+        for pid in load:
+            wait_until(lambda: has_ended(pid))
+
+    def test_one_failure_fails_the_command(self):
+        case = 'def test_new(self): assert os.environ["HEADWAY_SEED"] != "2"'
+        self.stress(("# more", case), status=1)
+        self.assertRegex(self.done.stdout, r"\n1 passed, 1 failed\n.*/daemon-sizes:A.test_new@2\n$")
+
+    def test_a_change_without_a_case_is_no_success(self):
+        self.assertEqual(self.stress(("# more", "# a comment"), status=1), [])
+        self.assertIn("no test case has changed", self.done.stderr)
+
+
+def has_ended(pid):
+    try:
+        return pathlib.Path(f"/proc/{pid}/stat").read_text().split()[2] == "Z"
+    except (FileNotFoundError, ProcessLookupError):
+        return True
 
 
 if __name__ == "__main__":

@@ -16,7 +16,8 @@ from unittest_tap import main
 
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
 MESSAGE = "Headway needs GCC 16 or Clang 22"
-GOALS = "build demo shell test coverage check check-all check-long bench lint docs install deb"
+GOALS = """build demo shell test stress coverage check check-all check-long bench lint docs install
+    deb"""
 
 
 def gcc(version):
