@@ -231,13 +231,11 @@ class Publishing(Case):
             ],
         )
 
-    def test_a_headwayd_before_0_11_is_refused(self):
+    def test_a_headwayd_before_0_10_is_refused(self):
         proxy = self.start_proxy()
-        # As text, 0.9.0 sorts after 0.11.0.
-        for version, expected in (
-            ("0.9.0", "headwayd 0.9.0 is too old.*restart"),
-            ("0.10.0", "headwayd 0.10.0 is too old"),
-            ("0.11.0", "None"),
+        for version, expected in ("0.9.0", "headwayd 0.9.0 is too old.*restart"), (
+            "0.10.0",
+            "None",
         ):
             answer = json.dumps({"server": {"version": version}})
             proxy.spoil("GET /capabilities", (200, {"Content-Type": "application/json"}, answer))

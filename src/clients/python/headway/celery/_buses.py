@@ -200,9 +200,9 @@ class Buses:
 
     def check_version(self) -> None:
         version = self.fetch("GET", "/capabilities")["server"]["version"]
-        if tuple(map(int, re.findall("[0-9]+", version))) < (0, 11):
+        if tuple(map(int, re.findall("[0-9]+", version))) < (0, 10):
             raise Error(
-                f"headwayd {version} is too old for this package, which needs 0.11 or later; "
+                f"headwayd {version} is too old for this package, which needs 0.10 or later; "
                 "upgrade and restart headwayd",
                 "not_supported",
             )
