@@ -52,7 +52,7 @@ def build_release(version):
             env = {
                 name: value
                 for name, value in os.environ.items()
-                if name in ("PATH", "HOME", "SUDO_UID")
+                if name in ("CC", "PATH", "HOME", "SUDO_UID")
             }
             done = subprocess.run(
                 ["bash", "-eo", "pipefail", "-c", BUILD, "bash", ROOT, COMMITS[version]],
