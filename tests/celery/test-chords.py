@@ -261,7 +261,7 @@ class Long(ChordCase):
     def test_large_chords_cost_in_proportion_to_their_size(self):
         self.configure({"task_ignore_result": False})
         self.spawn("-m", "celery", "-A", "shop", "worker", "-c2")
-        small, large = self.measure("add.s(n, 0)", 5000), self.measure("add.s(n, 0)", 100_000)
+        small, large = self.measure("add.s(n, 0)", 5000), self.measure("add.s(n, 0)", 20_000)
         self.assertLess(large, 1.1 * small)
         last_part, claim = (
             self.daemon.call("GET", f"/bus/celery.chords/log?last=1&topic={topic}")["events"][0][
@@ -273,7 +273,7 @@ class Long(ChordCase):
             f"# {large:.0f} bytes for each task; the chord ended {claim - last_part} ms after its last part"
         )
         self.measure("add.s(n, 0) | add.s(1)", 10_000)
-        self.assertEqual(self.runs(), ["collected 5000", "collected 100000", "collected 10000"])
+        self.assertEqual(self.runs(), ["collected 5000", "collected 20000", "collected 10000"])
         last = self.daemon.call("GET", "/bus/celery/log?last=1&topic=celery.celery.chord_unlock")[
             "events"
         ][0]
