@@ -326,11 +326,14 @@ class RetentionTest(StorageCase):
             wait_until(lambda: self.call("GET")["storeBytes"] <= MIB, "the repetition of the last trim")
 
     def test_the_files_stay_within_store_max_bytes(self) -> None:
-        """Events of 2 KB in rows of their own fill only half of each page."""
+        """Events of 2 KB in rows of their own fill only half of each page.
+
+        Each of them takes two syncs. So the small store has few, and its quiet bus fills the rest.
+        """
         bound = (32 if IS_LONG else 4) * MIB
         self.begin(f"store-max-bytes={bound}\n", storage="durable", keepBytes=bound // 2)
         self.call("PUT", "", {"storage": "durable", "keepBytes": bound // 4}, 201, bus="quiet")
-        self.post(*[{}] * 100, bus="quiet")
+        self.post(*[{"data": "x" * 1000}] * 700, bus="quiet")
         sizes, client = [], self.client()
 
         def measure() -> None:
@@ -338,12 +341,12 @@ class RetentionTest(StorageCase):
             time.sleep(0.01)
 
         with self.meanwhile(measure):
-            for _ in range(bound // 3500):
+            for _ in range(bound // 3500 if IS_LONG else 300):
                 client.publish("b", json.dumps("x" * 1950))
             self.post(*[{"data": "x" * 1000}] * (bound // 1000))
         diagnose(f"at most {max(sizes)} of {bound} bytes")
         self.assertTrue(bound * 3 // 4 < max(sizes) <= bound)
-        self.assertEqual(len(self.replay(bus="quiet")), 100)
+        self.assertEqual(len(self.replay(bus="quiet")), 700)
         self.assertEqual(self.post({"data": "x" * 700_000}, status=200 if IS_LONG else 413).get("limit"), None if IS_LONG else bound // 16)
 
     def test_only_a_given_setting_lowers_the_limit_of_the_store(self) -> None:
