@@ -16,6 +16,8 @@ import signal
 import subprocess
 import tempfile
 import time
+import uuid
+import zlib
 from typing import Any
 
 # The variable HEADWAY_POSTGRESQL can name the folder with the programs of another version.
@@ -51,6 +53,31 @@ def make_folder() -> str:
 def run(program: str, *arguments: str, check: bool = True) -> str:
     return subprocess.run([os.path.join(PROGRAMS, program), *arguments], cwd="/", check=check, text=True,
                           env={}, stdout=subprocess.PIPE, **AS_OWNER).stdout.strip()
+
+
+def initialize(folder: str) -> None:
+    """Creates the data folder of a server.
+
+    initdb takes a second of processor time, so the tests of a build folder copy one result of it.
+    """
+    options = "--no-sync", "--auth=trust", "--username=postgres", "--no-locale", "--encoding=UTF8"
+    if "G_TEST_BUILDDIR" not in os.environ:
+        run("initdb", *options, folder)
+        return
+    key = repr((PROGRAMS, os.stat(f"{PROGRAMS}/postgres").st_mtime_ns, options)).encode()
+    archive = f"{os.environ['G_TEST_BUILDDIR']}/initdb-{zlib.crc32(key):08x}.tar"
+    if os.path.exists(archive):
+        os.mkdir(folder, 0o700)
+        if AS_OWNER:
+            shutil.chown(folder, **AS_OWNER)
+        # The user of the server may be unable to enter the build folder.
+        with open(archive, "rb") as file:
+            subprocess.run(["tar", "--extract", "--file=-"], stdin=file, cwd=folder, check=True, **AS_OWNER)
+        return
+    run("initdb", *options, folder)
+    unfinished = f"{archive}.{uuid.uuid4().hex}"
+    subprocess.run(["tar", "--create", f"--file={unfinished}", "."], cwd=folder, check=True)
+    os.rename(unfinished, archive)
 
 
 class Server:
@@ -103,7 +130,7 @@ class Servers:
 
     def __enter__(self) -> Servers:
         try:
-            run("initdb", "--no-sync", "--auth=trust", "--username=postgres", "--no-locale", "--encoding=UTF8", self.first.folder)
+            initialize(self.first.folder)
             with open(f"{self.first.folder}/postgresql.conf", "a", encoding="utf-8") as file:
                 file.write(SETTINGS)
             self.first.start()

@@ -54,7 +54,7 @@ class Setup:
         folder = servers.make_folder()
         cleanups.callback(shutil.rmtree, folder)
         server = servers.Server(folder, servers.PORTS[0])
-        servers.run("initdb", "-N", "-Atrust", "-Upostgres", "--no-locale", "-EUTF8", server.folder)
+        servers.initialize(server.folder)
         with open(f"{server.folder}/postgresql.conf", "a") as file:
             file.write(f"{servers.SETTINGS}synchronous_standby_names = ''\nfsync = off\n")
         server.start()
