@@ -16,6 +16,7 @@ import unittest
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
+from support.seeds import SEED
 from support.sizes import IS_LONG, is_selected
 
 PROBLEMS_MAX = 100  # that are printed for one check
@@ -140,6 +141,8 @@ def run(suite: unittest.TestSuite) -> None:
     if suite.countTestCases() == 0:
         sys.exit("no case is in this suite; see @long in tests/support/sizes.py")
     print(f"1..{suite.countTestCases()}", flush=True)
+    if IS_LONG:
+        diagnose(f"HEADWAY_SEED={SEED}")
     result = TapResult()
     suite.run(result)
     sys.exit(0 if result.wasSuccessful() else 1)

@@ -8,7 +8,7 @@ import unittest
 from datetime import datetime, timedelta, timezone
 from zoneinfo import ZoneInfo
 
-from support import IS_SHORT, needs
+from support import IS_SHORT, SEED, needs
 from unittest_tap import main
 
 try:
@@ -224,7 +224,7 @@ class ExampleTest(unittest.TestCase):
 @needs("module:croniter")
 class OracleTest(unittest.TestCase):
     def test_random_expressions(self):
-        rng = random.Random(1)
+        rng = random.Random(SEED)
         questions = [
             (
                 "UTC",
@@ -258,7 +258,7 @@ class OracleTest(unittest.TestCase):
                 )
 
     def test_changes_of_the_clock(self):
-        rng = random.Random(2)
+        rng = random.Random(SEED)
         for number in range(ROUNDS // 2):
             zone, day = CHANGES[number % len(CHANGES)]
             minute = rng.choice(["0", "15", "30", "0,30,59", "10-50/20", "*/20"])

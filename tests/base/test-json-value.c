@@ -418,7 +418,7 @@ test_append_escapes (void)
 static void
 test_append_and_decode_are_inverse (void)
 {
-  g_autoptr (GRand) random = g_rand_new_with_seed (7159);
+  g_autoptr (GRand) random = g_rand_new_with_seed (g_test_rand_int ());
 
   for (guint i = 0; i < 20000; i++)
     {

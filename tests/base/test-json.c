@@ -502,7 +502,7 @@ test_random_mutations_agree_with_reference (void)
     "[0,-1,12,1e5,1E-5,0.25]",
     " [ { \"k\" : [ ] } , null ] ",
   };
-  g_autoptr (GRand) random = g_rand_new_with_seed (8259);
+  g_autoptr (GRand) random = g_rand_new_with_seed (g_test_rand_int ());
   guint valid = 0;
 
   for (guint i = 0; i < 300000; i++)

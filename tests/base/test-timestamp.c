@@ -6,7 +6,6 @@
 
 #include <string.h>
 
-#define SEED   20261224
 #define ROUNDS 500
 
 /* 2026-12-24 23:30:00 UTC, which is already the 25th in the zone below. */
@@ -109,7 +108,7 @@ test_yesterday_is_a_calendar_day (void)
 static void
 test_formatted_times_round_trip (void)
 {
-  g_autoptr (GRand) rand = g_rand_new_with_seed (SEED);
+  g_autoptr (GRand) rand = g_rand_new_with_seed (g_test_rand_int ());
 
   for (guint i = 0; i < ROUNDS; i++)
     {

@@ -4,7 +4,6 @@
 #include "base/error.h"
 #include "base/units.h"
 
-#define SEED   20261224
 #define ROUNDS 5000
 
 typedef struct
@@ -93,7 +92,7 @@ static void
 test_format_round_trips (void)
 {
   static const guint64 factors[] = { 1, 60, 1000, 1024, 3600, 86400, 1048576, 86400000 };
-  g_autoptr (GRand) rand = g_rand_new_with_seed (SEED);
+  g_autoptr (GRand) rand = g_rand_new_with_seed (g_test_rand_int ());
 
   for (guint i = 0; i < ROUNDS; i++)
     {
@@ -111,7 +110,7 @@ test_format_round_trips (void)
 static void
 test_terms_add_up (void)
 {
-  g_autoptr (GRand) rand = g_rand_new_with_seed (SEED);
+  g_autoptr (GRand) rand = g_rand_new_with_seed (g_test_rand_int ());
 
   for (guint i = 0; i < ROUNDS; i++)
     {

@@ -19,7 +19,7 @@ import zlib
 
 from cli_case import HEADWAY, PATIENCE, main
 from run_case import HOLD, RECORD, RunCase
-from support import IS_LONG, IS_SHORT, long, needs
+from support import IS_LONG, IS_SHORT, SEED, long, needs
 from timing import SOAK
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
@@ -706,8 +706,7 @@ class Crashes(RunCase):
 
     @long(also_small=True)
     def test_random_kills(self):
-        seed = int(os.environ.get("HEADWAY_SEED", 1))
-        chance, printed, victims = random.Random(seed), {}, []
+        chance, printed, victims = random.Random(SEED), {}, []
         self.headway("run", "-j3")
         count = 1500 if IS_LONG else 60 if IS_SHORT else 150
         for number in range(count):
@@ -737,7 +736,7 @@ class Crashes(RunCase):
         while left := count_unfinished():
             self.wait(lambda: count_unfinished() <= max(left - 20, 0))
         starts = self.starts()
-        self.assertEqual(len(starts), len(set(starts)), f"seed {seed}")
+        self.assertEqual(len(starts), len(set(starts)), f"seed {SEED}")
         self.assertGreater(len(printed), count // 2)
         self.assertLessEqual(
             sum("interrupted" in job["reason"] for job in self.jobs("run")),
@@ -745,7 +744,7 @@ class Crashes(RunCase):
         )
         for job in self.jobs("run", *map(str, printed)):
             if "interrupted" not in job.get("reason", ""):
-                self.assertIn(printed[job["id"]], starts, f"seed {seed}: {job}")
+                self.assertIn(printed[job["id"]], starts, f"seed {SEED}: {job}")
                 self.assertTrue(
                     job["state"] == "done"
                     or job["reason"].startswith("the command exited with status 1"),

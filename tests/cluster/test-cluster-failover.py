@@ -12,8 +12,10 @@ from concurrent.futures import ThreadPoolExecutor, as_completed
 
 from cluster_harness import diagnose, enter_own_network, main, tell, wait_until
 from fault_case import NEWEST_SESSION, OURS, LoadCase, LostAnswerCase
-from support import IS_LONG, long
+from support import IS_LONG, SEED, long
 from timing import SOAK
+
+DICE = random.Random(SEED)
 
 
 @long
@@ -24,7 +26,7 @@ class FailoverTest(LoadCase):
         with self.load(3) as load:
             for _ in range(10 * SOAK if IS_LONG else 1):
                 load.wait_for_answers()
-                time.sleep(random.uniform(0, 0.3))
+                time.sleep(DICE.uniform(0, 0.3))
                 self.servers.first.kill()
                 self.servers.promote()
                 self.servers.add_second()

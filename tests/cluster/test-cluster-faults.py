@@ -13,7 +13,7 @@ import subprocess
 import sys
 import time
 
-from support import IS_LONG, long, require
+from support import IS_LONG, SEED, long, require
 
 require("module:gi")
 
@@ -21,6 +21,8 @@ sys.dont_write_bytecode = True
 from cluster_harness import enter_own_network, main, tell, wait_until  # noqa: E402
 from fault_case import OURS, LoadCase, LostAnswerCase
 from timing import SOAK  # noqa: E402
+
+DICE = random.Random(SEED)
 
 
 @long
@@ -36,8 +38,9 @@ class CutTest(LoadCase):
         """Drops questions or answers of some machines. Then their connections break, or time out."""
         # The connection of psql could get a port that the last rule rejects.
         subprocess.run(["nft", "flush ruleset"], check=True)
-        ports = self.sql(f"SELECT string_agg(client_port::text, ',') FROM (SELECT * {OURS} ORDER BY random() LIMIT 2) chosen")
-        for rule, seconds in ((f"tcp {random.choice(('sport', 'dport'))} {{ {ports} }} drop", random.choice([0.05] * 19 + [5])),
+        ours = self.sql(f"SELECT client_port {OURS} ORDER BY backend_start").split()
+        ports = ",".join(DICE.sample(ours, min(len(ours), 2)))
+        for rule, seconds in ((f"tcp {DICE.choice(('sport', 'dport'))} {{ {ports} }} drop", DICE.choice([0.05] * 19 + [5])),
                               (f"tcp sport {{ {ports} }} reject with tcp reset", 0)):
             subprocess.run(["nft", f"flush ruleset; table ip cut {{ chain in {{ type filter hook input priority 0; {rule}; }}; }}"], check=True)
             time.sleep(seconds)

@@ -18,7 +18,7 @@ from cluster_harness import HERE, Machine, main, read_text, wait_until
 from explain_case import ExplainCase
 from leader_case import MIB, JobsCase, count, settle, take, work_off
 from servers import PROGRAMS
-from support import IS_LONG, IS_SHORT, long
+from support import IS_LONG, IS_SHORT, SEED, long
 
 
 @long(also_small=True)
@@ -178,6 +178,7 @@ class InboxTest(JobsCase):
         machines = dict(zip("ab", self.pair(keepBytes=64 * MIB)))
         batch = 50_000 if IS_LONG else 3000 if IS_SHORT else 10_000
         total = n_kills = 0
+        dice = random.Random(SEED)
         while (
             (is_draining := self.sql("SELECT EXISTS (SELECT FROM headway.inbox)") == "t")
             or n_kills < 2
@@ -188,7 +189,7 @@ class InboxTest(JobsCase):
                     f"SELECT count(headway.publish('jobs', 't', to_jsonb(n))) FROM generate_series({total + 1}, {total + batch}) n"
                 )
                 total += batch
-            time.sleep(random.uniform(0.1, 0.4) if IS_LONG else random.uniform(0, 0.2))
+            time.sleep(dice.uniform(0.1, 0.4) if IS_LONG else dice.uniform(0, 0.2))
             if leader := machines.get(
                 self.sql("SELECT node FROM headway.bus JOIN headway.session ON id = leader")
             ):

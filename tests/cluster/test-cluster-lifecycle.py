@@ -24,7 +24,7 @@ from lifecycle_clients import Bus, Kind, Publish, Subscriber
 from lifecycle_faults import FAULTS
 from lifecycle_machines import History
 from lifecycle_round import Plan, Round
-from support import IS_LONG, long, needs
+from support import IS_LONG, SEED, long, needs
 
 # Most of these stall or fill a disk while its machine joins a bus.
 FIXED_SEEDS = [2, 3, 4, 6, 7, 10, 12]
@@ -114,7 +114,7 @@ def choose_seeds() -> list[int]:
     names = " ".join([os.environ.get("HEADWAY_CASE", ""), *sys.argv[1:]])
     if named := re.findall(r"test_seed_(\d+)", names):
         return list(map(int, named))
-    return random.sample(range(10**6), N_LONG_ROUNDS) if IS_LONG else FIXED_SEEDS
+    return random.Random(SEED).sample(range(10**6), N_LONG_ROUNDS) if IS_LONG else FIXED_SEEDS
 
 
 if __name__ == "__main__":

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """headwayd is killed again and again while it is used: no id ever comes twice or goes backwards.
 
-Environment: HEADWAYD: the program. HEADWAY_CRASHES: how often (500). HEADWAY_SEED: of the moments.
+Environment: HEADWAYD: the program. HEADWAY_CRASHES: how often (500).
 """
 
 from __future__ import annotations
@@ -19,10 +19,10 @@ from collections.abc import Iterator
 sys.dont_write_bytecode = True
 from daemon_harness import (  # noqa: E402
     ID_MAX, NOBODY_THERE, PATIENCE, Case, Client, Daemon, GLib, Refused, Stream, UnixConnection, ask, diagnose, main, start_thread, summary)
+from support import SEED
 from timing import SOAK  # noqa: E402
 
 CRASHES = int(os.environ.get("HEADWAY_CRASHES", 500 * SOAK))
-SEED = int(os.environ.get("HEADWAY_SEED", str(time.time_ns())))
 LIFE_MAX = 0.030  # seconds from the ready line to the end
 LINES = 50        # of one NDJSON body
 MANY = 600        # of one PublishMany

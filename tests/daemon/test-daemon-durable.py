@@ -3,7 +3,7 @@
 """What was accepted or read outlives each end of headwayd: on durable buses a crash too, on others a clean stop.
 
 Environment: HEADWAYD: the program. HEADWAY_CRASHES: how often it ends (4). HEADWAY_LONG: if set, 100 readers and
-up to 256 publishers. HEADWAY_SEED: of the moments.
+up to 256 publishers.
 """
 
 from __future__ import annotations
@@ -25,11 +25,10 @@ from collections.abc import Callable
 sys.dont_write_bytecode = True
 from daemon_harness import (  # noqa: E402
     NOBODY_THERE, PATIENCE, Case, Client, Daemon, GLib, Refused, Stream, ask, diagnose, main, read_text, start_thread, summary, wait_until)
-from support import long, needs
+from support import SEED, long, needs
 
 CRASHES = int(os.environ.get("HEADWAY_CRASHES", "4"))
 IS_LONG = "HEADWAY_LONG" in os.environ
-SEED = int(os.environ.get("HEADWAY_SEED", str(time.time_ns())))
 LIFE_MAX = 0.15  # seconds from the ready line to the end
 DURABLE = GLib.Variant("s", "durable")
 LONG = json.dumps("x" * 200)

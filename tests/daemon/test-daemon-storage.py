@@ -25,7 +25,7 @@ from typing import Any
 
 sys.dont_write_bytecode = True
 from daemon_harness import NO_RATES, Case, Client, GLib, ask, diagnose, main, read_text, start_thread, wait_until  # noqa: E402
-from support import long
+from support import SEED, long
 
 IS_LONG = "HEADWAY_LONG" in os.environ
 MIB = 1 << 20
@@ -423,7 +423,7 @@ class RetentionTest(StorageCase):
 class ErasingTest(StorageCase):
     def fill(self) -> None:
         """Rows of three buses share pages, so that deleting some of them moves the others."""
-        sizes = random.Random(1)
+        sizes = random.Random(SEED)
         for bus in ("first", "second"):
             self.call("PUT", "", {"storage": "durable"}, 201, bus=bus)
         client = self.client()

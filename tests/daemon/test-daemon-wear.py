@@ -15,7 +15,7 @@ from collections.abc import Callable
 from access_case import bearer
 from daemon_harness import Client, ask, diagnose, main, wait_until
 from shares_case import SharesCase
-from support import IS_LONG, long
+from support import IS_LONG, SEED, long
 from timing import SOAK
 
 
@@ -97,7 +97,7 @@ class WearTest(SharesCase):
                 f'POST {path} HTTP/1.1\r\n{host}Authorization: Bearer {token}\r\nContent-Type: application/json; charset="utf-8"\r\n'
                 f"Expect: 100-continue\r\nContent-Length: {len(body)}\r\n\r\n{body}"
             )
-        dice = random.Random(15)
+        dice = random.Random(SEED)
         for _ in range(10_000 if IS_LONG else 1000):
             request = bytearray(dice.choice(requests).encode())
             for _ in range(dice.randint(1, 3)):

@@ -254,7 +254,7 @@ run_random (GRand *rand, gboolean is_durable)
 static void
 test_random (void)
 {
-  g_autoptr (GRand) rand = g_rand_new_with_seed (30);
+  g_autoptr (GRand) rand = g_rand_new_with_seed (g_test_rand_int ());
 
   for (guint round = 0; round < test_scale (30); round++)
     run_random (rand, round % 2 == 0);

@@ -291,7 +291,7 @@ check_random_range (TestHistory *h, GRand *rand, gint32 span_ms)
 static void
 test_ranges_match_a_scan (void)
 {
-  g_autoptr (GRand) rand = g_rand_new_with_seed (29);
+  g_autoptr (GRand) rand = g_rand_new_with_seed (g_test_rand_int ());
 
   for (guint round = 0; round < 40; round++)
     {

@@ -265,7 +265,7 @@ test_match_equals_naive_with_churn (void)
 {
   g_autoptr (HwTopicIndex) index = hw_topic_index_new ();
   g_autoptr (GPtrArray) patterns = g_ptr_array_new_with_free_func (g_free);
-  g_autoptr (GRand) random = g_rand_new_with_seed (33);
+  g_autoptr (GRand) random = g_rand_new_with_seed (g_test_rand_int ());
 
   for (guint step = 0; step < 10000; step++)
     {
@@ -307,7 +307,7 @@ test_match_equals_naive_at_10000 (void)
 {
   g_autoptr (HwTopicIndex) index = hw_topic_index_new ();
   g_autoptr (GPtrArray) patterns = g_ptr_array_new_with_free_func (g_free);
-  g_autoptr (GRand) random = g_rand_new_with_seed (34);
+  g_autoptr (GRand) random = g_rand_new_with_seed (g_test_rand_int ());
 
   for (guint i = 0; i < 10000; i++)
     {
@@ -330,7 +330,7 @@ test_match_equals_naive_on_raw_texts (void)
 {
   g_autoptr (HwTopicIndex) index = hw_topic_index_new ();
   g_autoptr (GPtrArray) patterns = g_ptr_array_new_with_free_func (g_free);
-  g_autoptr (GRand) random = g_rand_new_with_seed (24);
+  g_autoptr (GRand) random = g_rand_new_with_seed (g_test_rand_int ());
   static const char alphabet[] = { 'a', '*', '.', '.' };
 
   for (guint i = 0; i < 3000; i++)

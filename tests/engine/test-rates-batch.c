@@ -391,9 +391,9 @@ step (Fixture *self, World *world, GRand *random)
 static void
 test_random_run_agrees_with_the_model (void)
 {
-  for (guint seed = 1; seed <= 20; seed++)
+  for (guint round = 0; round < 20; round++)
     {
-      g_autoptr (GRand) random = g_rand_new_with_seed (seed);
+      g_autoptr (GRand) random = g_rand_new_with_seed (g_test_rand_int ());
       g_auto (Fixture) self = { 0 };
       World world = { .now_us = G_GINT64_CONSTANT (1) << g_rand_int_range (random, 21, 50) };
 

@@ -176,7 +176,7 @@ random_number (GRand *random, guint bits)
 static void
 test_same_as_a_bucket_in_rational_numbers (void)
 {
-  g_autoptr (GRand) random = g_rand_new_with_seed (12);
+  g_autoptr (GRand) random = g_rand_new_with_seed (g_test_rand_int ());
 
   for (guint run = 0; run < 1000; run++)
     {

@@ -337,7 +337,7 @@ test_random_mix_keeps_order (void)
 {
   g_auto (TestBus) t = TEST_BUS (.ring_size = 1);
   g_autoptr (HwSubscription) route = test_route (&t, 20000);
-  g_autoptr (GRand) random = g_rand_new_with_seed (116);
+  g_autoptr (GRand) random = g_rand_new_with_seed (g_test_rand_int ());
   guint64 last[8] = { 0 };
   HwDelivery deliveries[16];
 

@@ -287,10 +287,10 @@ take (Run *run)
 }
 
 static void
-run_init (Run *run, const HwRouteOptions *options, guint seed)
+run_init (Run *run, const HwRouteOptions *options)
 {
   *run = (Run){ .bus = TEST_BUS (),
-                .random = g_rand_new_with_seed (seed),
+                .random = g_rand_new_with_seed (g_test_rand_int ()),
                 .quantum_max = options->quantum_bytes };
   run->reader = test_route (&run->bus, 0);
   for (guint i = 0; i < PRINCIPALS; i++)
@@ -314,12 +314,12 @@ run_clear (Run *run)
 
 /* Phases of more offers than takes and the other way round, so that it is now full, now empty. */
 static void
-go (const HwRouteOptions *options, guint seed, guint operations)
+go (const HwRouteOptions *options, guint operations)
 {
   Run run;
   guint share = 50;
 
-  run_init (&run, options, seed);
+  run_init (&run, options);
   for (guint i = 0; i < operations; i++)
     {
       if (i % 500 == 0)
@@ -354,7 +354,7 @@ test_oldest (void)
 {
   HwRouteOptions options = small (HW_EVICTION_OLDEST);
 
-  go (&options, 1, OPERATIONS);
+  go (&options, OPERATIONS);
 }
 
 static void
@@ -362,20 +362,20 @@ test_fair (void)
 {
   HwRouteOptions options = small (HW_EVICTION_FAIR);
 
-  go (&options, 2, OPERATIONS / 2);
+  go (&options, OPERATIONS / 2);
 }
 
 static void
 test_caps (void)
 {
-  for (guint seed = 3; seed < 9; seed++)
+  for (guint round = 3; round < 9; round++)
     {
-      HwRouteOptions options = small (seed % 2 == 0 ? HW_EVICTION_FAIR : HW_EVICTION_OLDEST);
+      HwRouteOptions options = small (round % 2 == 0 ? HW_EVICTION_FAIR : HW_EVICTION_OLDEST);
 
-      options.principal_messages = seed % 3 == 0 ? 1 : 5;
-      options.messages = seed == 8 ? 1 : 18;
-      options.principals = seed % 4 + 1;
-      go (&options, seed, OPERATIONS / 12);
+      options.principal_messages = round % 3 == 0 ? 1 : 5;
+      options.messages = round == 8 ? 1 : 18;
+      options.principals = round % 4 + 1;
+      go (&options, OPERATIONS / 12);
     }
 }
 
@@ -386,7 +386,7 @@ test_tight_budget (void)
 
   options.budget_bytes = 60;
   options.quantum_bytes = 1;
-  go (&options, 11, OPERATIONS / 10);
+  go (&options, OPERATIONS / 10);
 }
 
 int

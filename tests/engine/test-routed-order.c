@@ -269,7 +269,7 @@ test_random_resume_ids (void)
 {
   g_auto (TestBus) t = TEST_BUS (.ring_size = 1);
   g_autoptr (HwSubscription) route = test_route (&t, 8000);
-  g_autoptr (GRand) random = g_rand_new_with_seed (159);
+  g_autoptr (GRand) random = g_rand_new_with_seed (g_test_rand_int ());
   guint64 delivered = 0, last = 0;
 
   for (guint i = 0; i < test_scale (20000); i++)

@@ -264,11 +264,11 @@ check_bound (HwEvent *event, Mark *mark, const guint64 *served, const gsize *lar
 
 /* @n: how many each reading takes at most, as Receive, a stream and a signal window do. */
 static void
-go_bound (guint seed, guint n)
+go_bound (guint n)
 {
   g_auto (TestBus) t = TEST_BUS (.ring_size = 1);
   g_autoptr (HwSubscription) route = test_route (&t, HW_ID_MAX);
-  g_autoptr (GRand) random = g_rand_new_with_seed (seed);
+  g_autoptr (GRand) random = g_rand_new_with_seed (g_test_rand_int ());
   g_autoptr (GHashTable) marks =
     g_hash_table_new_full (g_direct_hash, g_direct_equal, NULL, g_free);
   guint64 served[SENDERS] = { 0 }, queued[SENDERS] = { 0 };
@@ -313,9 +313,9 @@ go_bound (guint seed, guint n)
 static void
 test_bound (void)
 {
-  go_bound (1, 1);
-  go_bound (2, 3);
-  go_bound (3, 8);
+  go_bound (1);
+  go_bound (3);
+  go_bound (8);
 }
 
 /* How close it comes: one small event behind a flood of large ones waits for one turn of the flood.

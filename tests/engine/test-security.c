@@ -169,7 +169,7 @@ test_clock_that_goes_backwards_stands_still (void)
 static void
 test_every_event_is_in_one_report (void)
 {
-  g_autoptr (GRand) random = g_rand_new_with_seed (3);
+  g_autoptr (GRand) random = g_rand_new_with_seed (g_test_rand_int ());
   g_autoptr (GString) told = g_string_new (NULL);
   HwSecurityMonitor *monitor = hw_security_monitor_new (&metrics, on_report, told);
   g_auto (GStrv) words = NULL;

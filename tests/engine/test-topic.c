@@ -305,7 +305,7 @@ random_path (GRand *random, gboolean is_pattern)
 static void
 test_match_access_is_sound (void)
 {
-  g_autoptr (GRand) random = g_rand_new_with_seed (31);
+  g_autoptr (GRand) random = g_rand_new_with_seed (g_test_rand_int ());
   guint accepted = 0;
 
   for (guint i = 0; i < 300000; i++)
@@ -326,7 +326,7 @@ test_match_access_is_sound (void)
 static void
 test_match_properties (void)
 {
-  g_autoptr (GRand) random = g_rand_new_with_seed (32);
+  g_autoptr (GRand) random = g_rand_new_with_seed (g_test_rand_int ());
 
   for (guint i = 0; i < 20000; i++)
     {

@@ -82,7 +82,7 @@ apply (Client *self, const HwEvent *event, const guint64 *current)
 static void
 test_state_ends_right (gconstpointer options)
 {
-  g_autoptr (GRand) rand = g_rand_new_with_seed (5);
+  g_autoptr (GRand) rand = g_rand_new_with_seed (g_test_rand_int ());
   g_auto (TestHistory) h = test_history_new (4, FALSE);
   g_autoptr (HwSubscription) reader = NULL;
   guint64 current[2 * N_TOPICS] = { 0 }; /* the value of each topic, then its last removal */

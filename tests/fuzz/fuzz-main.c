@@ -10,7 +10,7 @@
 
 /* Stands in for libFuzzer, so that a target runs as an ordinary test with any compiler:
  *   fuzz-x FILE…    each file once (a corpus, or what made libFuzzer stop)
- *   fuzz-x          HEADWAY_FUZZ_RUNS mutations of the seeds, from HEADWAY_FUZZ_SEED on,
+ *   fuzz-x          HEADWAY_FUZZ_RUNS mutations of the seeds, chosen by HEADWAY_SEED,
  *                   and further ones until HEADWAY_FUZZ_SECONDS are over; with HEADWAY_FUZZ_SCALES,
  *                   their number goes through test_scale()
  * Without this file the targets link with `clang -fsanitize=fuzzer,address,undefined`. */
@@ -115,7 +115,7 @@ main (int argc, char **argv)
   if (argc == 1)
     {
       guint runs = get_number ("HEADWAY_FUZZ_RUNS", RUNS_DEFAULT);
-      guint seed = get_number ("HEADWAY_FUZZ_SEED", 1);
+      guint seed = get_number ("HEADWAY_SEED", 1);
 
       if (g_getenv ("HEADWAY_FUZZ_SCALES") != NULL)
         runs = test_scale (runs);

@@ -898,8 +898,9 @@ step (Model *self)
 
 /* @large_step: (nullable). */
 static void
-run_model (guint combination, gboolean is_queue, void (*large_step) (Model *self), guint32 seed)
+run_model (guint combination, gboolean is_queue, void (*large_step) (Model *self))
 {
+  guint32 seed = g_test_slow () ? (guint32) g_test_rand_int () : 1;
   Model model = {
     .random = g_rand_new_with_seed (seed * N_COMBINATIONS + combination),
     .combination = combination,
@@ -955,11 +956,11 @@ is_valid (guint combination)
 static void
 test_combinations (gconstpointer is_queue)
 {
-  for (guint32 seed = 1; seed <= (g_test_slow () ? 10 : 1); seed++)
+  for (guint round = 0; round < (g_test_slow () ? 10 : 1); round++)
     for (guint combination = 0; combination < N_COMBINATIONS;
          combination += test_scale (10) < 10 ? 23 : 1)
       if (is_valid (combination))
-        run_model (combination, GPOINTER_TO_INT (is_queue), NULL, seed);
+        run_model (combination, GPOINTER_TO_INT (is_queue), NULL);
 }
 
 typedef void (*LargeStep) (Model *self);
@@ -978,7 +979,7 @@ test_large_step (gconstpointer large_step)
       guint combination = g_test_slow () ? i % 8 | reports : usual[i];
 
       if (is_valid (combination))
-        run_model (combination, TRUE, *(const LargeStep *) large_step, 1);
+        run_model (combination, TRUE, *(const LargeStep *) large_step);
     }
 }
 

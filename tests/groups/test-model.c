@@ -712,17 +712,18 @@ test_model (gconstpointer data)
 {
   const HwBusOptions *options = data;
   guint n_seeds = g_test_slow () ? 60 : test_scale (2);
+  guint32 base = g_test_slow () ? (guint32) g_test_rand_int () : 0;
   guint seen_statuses = 0;
   guint digest = 0;
 
   for (guint32 seed = 1; seed <= n_seeds; seed++)
-    digest = run_model (*options, seed, &seen_statuses);
+    digest = run_model (*options, base + seed, &seen_statuses);
   if (n_seeds == 1)
     return;
   /* The few listings of one seed can miss a status by chance. */
   g_assert_cmpuint (~seen_statuses & ((1u << HW_STATUS_UNKNOWN) - 1), ==, 0);
   /* A failure can be repeated from its seed, wherever the allocator puts things. */
-  g_assert_cmpuint (run_model (*options, n_seeds, &seen_statuses), ==, digest);
+  g_assert_cmpuint (run_model (*options, base + n_seeds, &seen_statuses), ==, digest);
 }
 
 int

@@ -11,6 +11,7 @@ import time
 from jobs_case import G, JobsCase
 from limits_case import DAY_MS, DURABLE, MIB, QUEUE, event
 from daemon_harness import main, wait_until
+from support import SEED
 
 
 class ListTest(JobsCase):
@@ -173,8 +174,8 @@ class CancelTest(JobsCase):
         )
 
     def test_states_are_true_after_any_mix(self):
-        for seed, bus in enumerate(({**DURABLE, "keepBytes": MIB}, QUEUE, {"ringSize": 300})):
-            self.check_mix(random.Random(seed), bus)
+        for number, bus in enumerate(({**DURABLE, "keepBytes": MIB}, QUEUE, {"ringSize": 300})):
+            self.check_mix(random.Random(SEED + number), bus)
             self.call("DELETE", "b")
             self.assert_clean(self.daemon)
 

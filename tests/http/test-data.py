@@ -11,7 +11,7 @@ import re
 
 from daemon_case import DaemonCase, example, main, wait_for
 from harness import PATIENCE
-from support import needs
+from support import SEED, needs
 
 Event = collections.namedtuple("Event", "name data position")
 PIECES = ["\r", "\n", "\r\n", "\n\n", " ", ":", "\0", "\ud83d", "\ude00", "\ufeff", "\u2028", "ü"]
@@ -75,7 +75,7 @@ class DataTest(DaemonCase):
         return parse(answer)
 
     def publish_at_random(self, count):
-        dice = random.Random(count)
+        dice = random.Random(SEED + count)
         events = []
         for _ in range(count):
             text = "".join(dice.choices(PIECES, k=dice.randrange(8)))

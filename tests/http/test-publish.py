@@ -13,6 +13,7 @@ import sys
 import time
 
 from http_case import WOULD_BLOCK, PATIENCE, Server, main, read_answer, test
+from support import SEED
 from timing import limit
 
 NDJSON = "application/x-ndjson"
@@ -535,12 +536,12 @@ def pipelined_requests_are_answered_in_order():
             body = json.dumps(event(i)).encode()
             requests += server.head("POST", "/session/b/events", [("Content-Length", len(body)), ("Content-Type", "application/json")]) + body
             requests += server.head("GET", "/session/b")
-        random.seed(7)
+        dice = random.Random(SEED)
         for size in (1, 7, 100, 1000, len(requests)):
             with server.connect() as peer:
                 at = 0
                 while at < len(requests):
-                    step = size if size > 1 else random.choice((1, 1, 1, 5000))
+                    step = size if size > 1 else dice.choice((1, 1, 1, 5000))
                     peer.sendall(requests[at:at + step])
                     at += step
                 rest = b""

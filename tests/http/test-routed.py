@@ -6,6 +6,7 @@ import sys
 import time
 
 from http_case import Server, main, test
+from support import SEED
 from timing import limit, stretched
 
 
@@ -225,8 +226,7 @@ def fair_eviction_over_http():
 @test
 def a_random_run_with_reconnects_loses_nothing():
     """Whatever is cut wherever: over all connections every event came or was told as lost."""
-    seed = random.randrange(2 ** 32)
-    chance = random.Random(seed)
+    chance = random.Random(SEED)
     # The reader can fall behind by all 760 events, and a full buffer would give it a gap.
     with Server("--set", "principal-bytes-per-second=0", "--set", "route-budget-bytes=16777216") as server:
         server.create("b", ringSize=100000, ringMaxBytes=1 << 30)
@@ -240,11 +240,11 @@ def a_random_run_with_reconnects_loses_nothing():
                 if not stream.pending and stream.is_quiet(0.01):
                     break
                 frame = stream.next()
-                assert frame.type != "gap", (seed, frame)
+                assert frame.type != "gap", frame
                 if "seq" in frame.envelope:
                     seen.add(frame.envelope["seq"])
                 if frame.id is not None:
-                    assert frame.id >= last, (seed, last, frame)
+                    assert frame.id >= last, (last, frame)
                     last = frame.id
             if chance.random() < 0.3:
                 stream.close()
@@ -255,7 +255,7 @@ def a_random_run_with_reconnects_loses_nothing():
                 seen.add(frame.envelope["seq"])
             last = frame.id or last
         stream.close()
-        assert seen == set(range(1, published + 1)), (seed, set(range(1, published + 1)) - seen)
+        assert seen == set(range(1, published + 1)), set(range(1, published + 1)) - seen
 
 
 @test

@@ -17,7 +17,7 @@ import time
 
 sys.dont_write_bytecode = True
 from lib_case import HEADWAYD, PATIENCE, Case, main  # noqa: E402
-from support import IS_LONG, long
+from support import IS_LONG, SEED, long
 from support.headwayd import start_headwayd
 
 ROUNDS, KILLS, STOP_SECONDS, EVENTS_A_SECOND = (20, 50, 10, 2000) if IS_LONG else (2, 3, 0, 100)
@@ -166,12 +166,13 @@ class Breaks(Case):
 
     def test_a_killed_reader_repeats_one_event_at_most(self):
         self.run_headway("pub", "b", "t", "--json-lines", stdin="1\n" * KILLS * 1000)
+        dice = random.Random(SEED)
         for way in WAYS:
             last = 0
             for uri in itertools.islice(itertools.cycle(("session", "http+" + self.unix_url)), KILLS):
                 reader = self.launch(os.environ["READER"], way, uri, "b", "0", f"{self.folder}/{way}")
-                reader.wait_lines(random.randint(1, 10))
-                time.sleep(random.random() / 500)
+                reader.wait_lines(dice.randint(1, 10))
+                time.sleep(dice.random() / 500)
                 reader.stop()
                 got = ids(reader)
                 self.assertIn(got[0], (last, last + 1))

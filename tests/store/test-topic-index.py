@@ -15,7 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from limits_case import DURABLE, MIB, LimitsCase, event
 from daemon_harness import main, wait_until
-from support import IS_SHORT
+from support import IS_SHORT, SEED
 
 
 def matches(pattern, topic):
@@ -120,7 +120,7 @@ class ResultTest(IndexCase):
                 )
 
     def test_the_same_as_a_scan(self):
-        chance, topics = random.Random(1), []
+        chance, topics = random.Random(SEED), []
 
         def make(count):
             for _ in range(count):

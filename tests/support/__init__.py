@@ -4,6 +4,7 @@
 from .descriptors import open_descriptors
 from .message_bus import MessageBus
 from .requirements import IS_SANITIZED, faketime_library, find_program, missing, needs, require
+from .seeds import SEED
 from .sizes import IS_LONG, IS_SHORT, long
 
 __all__ = [
@@ -11,6 +12,7 @@ __all__ = [
     "IS_SANITIZED",
     "IS_SHORT",
     "MessageBus",
+    "SEED",
     "faketime_library",
     "find_program",
     "long",

@@ -7,6 +7,7 @@ import socket
 import subprocess
 import sys
 import unittest
+from unittest import mock
 
 import unittest_tap
 from support import open_descriptors
@@ -57,6 +58,17 @@ class Sizes(unittest.TestCase):
 
     def test_a_run_without_cases_fails(self):
         self.assertIn("no case", run("").stderr)
+
+
+class Seeds(unittest.TestCase):
+    def test_the_seed_is_fixed_unless_it_is_given(self):
+        with mock.patch.dict(os.environ):
+            os.environ.pop("HEADWAY_SEED", None)
+            self.assertEqual(run("print(SEED)").stdout, "1\n")
+        self.assertEqual(run("print(SEED)", HEADWAY_SEED="42").stdout, "42\n")
+
+    def test_the_long_suite_prints_it(self):
+        self.assertIn("# HEADWAY_SEED=42\n", run(SIZES, HEADWAY_LONG="1", HEADWAY_SEED="42").stdout)
 
 
 class Functions(unittest.TestCase):
