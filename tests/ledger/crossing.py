@@ -4,20 +4,36 @@ import collections
 import itertools
 import random
 
-
-def pairs(cells):
-    return {pair for cell in cells for pair in itertools.combinations(enumerate(cell), 2)}
+PAIRS, TRIPLES = 2, 3
 
 
-def sample(cells, size, seed):
-    """Returns @size of the cells, and as many more as it takes to have every pair of values."""
+def combine(cell, strength):
+    """The combinations of @strength values of the cell, each value with its dimension."""
+    return itertools.combinations(enumerate(cell), strength)
+
+
+def combinations(cells, strength):
+    return set(itertools.chain.from_iterable(combine(cell, strength) for cell in cells))
+
+
+def sample(cells, size, seed, strength=PAIRS):
+    """Returns @size of the cells, and as many more as it takes to have all their combinations."""
     shuffled = random.Random(seed).sample(cells, len(cells))
-    chosen = shuffled[:size]
-    covered = pairs(chosen)
+    chosen, added = shuffled[:size], []
+    covered = combinations(chosen, strength)
     for cell in shuffled[size:]:
-        if not covered.issuperset(itertools.combinations(enumerate(cell), 2)):
+        if not covered.issuperset(combine(cell, strength)):
+            added.append(cell)
+            covered.update(combine(cell, strength))
+    # Later cells have often brought all the combinations of an earlier one again.
+    counts = collections.Counter(
+        each for cell in chosen + added for each in combine(cell, strength)
+    )
+    for cell in added:
+        if all(counts[each] > 1 for each in combine(cell, strength)):
+            counts.subtract(combine(cell, strength))
+        else:
             chosen.append(cell)
-            covered |= pairs([cell])
     return chosen
 
 

@@ -4,10 +4,10 @@ import os
 import pathlib
 import unittest
 
+import crossing
 import trials
+from support import SEED
 from unittest_tap import diagnose
-
-SEED = 1
 
 
 class LedgerCase(unittest.TestCase):
@@ -17,3 +17,10 @@ class LedgerCase(unittest.TestCase):
         diagnose(trials.summary(verdicts))
         self.assertEqual(len(verdicts), len(cells))
         self.assertEqual(len(trials.faults(verdicts)), 0, "run-ledger.py repeats a cell by name")
+
+    def assert_sample_is_right(self, kind, size, strength):
+        cells = kind.table.cells()
+        sample = crossing.sample(cells, size, SEED, strength)
+        missing = crossing.combinations(cells, strength) - crossing.combinations(sample, strength)
+        self.assertEqual(missing, set())
+        self.assert_right(kind, sample)

@@ -24,6 +24,7 @@ def make_parser():
     add("--clients", type=path, metavar="BUILD", help="take the clients from this one instead")
     add("--headwayd", type=path, metavar="BUILD", help="take headwayd from this one instead")
     add("--sample", type=int, metavar="SIZE", help="only this many cells, but every pair of values")
+    add("--triples", action="store_true", help="a sample with every triple of values")
     add("--seed", type=int, default=1, help="of the sample")
     add("--jobs", type=int, default=2, help="the number of trials that run at once")
     add("--patience", type=float, default=60, help="the seconds to wait while nothing progresses")
@@ -49,8 +50,9 @@ def main():
         earlier = options.compare and json.loads(options.compare.read_text())
     except (ValueError, OSError) as error:
         parser.error(str(error))
-    if options.sample is not None:
-        cells = crossing.sample(cells, options.sample, options.seed)
+    if options.sample is not None or options.triples:
+        strength = crossing.TRIPLES if options.triples else crossing.PAIRS
+        cells = crossing.sample(cells, options.sample or 0, options.seed, strength)
     if not cells:
         parser.error("no such cell can exist")
     if options.compare and not all("/".join(cell) in earlier for cell in cells):

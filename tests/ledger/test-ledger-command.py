@@ -1,14 +1,14 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """A small sample of the ledger test, which needs only headwayd and the command."""
 import crossing
-from ledger_case import SEED, LedgerCase
+from ledger_case import LedgerCase
 from publisher_clients import run_commands, run_pipes
 from publisher_table import WAYS
 from publisher_trial import PublisherTrial
 from reader_clients import Command
 from reader_table import CLIENTS, TABLE
 from reader_trial import ReaderTrial
-from support import needs
+from support import SEED, needs
 from unittest_tap import main
 
 

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """The judge of the ledger test accepts correct records, and catches each way to spoil them."""
 import dataclasses
+import itertools
+import operator
 import unittest
 
 import crossing
@@ -121,9 +123,24 @@ class Selection(unittest.TestCase):
     def test_a_sample_has_every_possible_pair_and_depends_only_on_its_seed(self):
         table = crossing.Table(dict.fromkeys("abcd", "123"), {"equal": lambda c: c.a == c.b})
         sample = crossing.sample(table.cells(), 0, 1)
-        self.assertEqual(len(crossing.pairs(sample)), 6 * 9 - 3)
+        self.assertEqual(len(crossing.combinations(sample, crossing.PAIRS)), 6 * 9 - 3)
         self.assertLess(len(sample), len(table.cells()))
         self.assertEqual(sample, crossing.sample(table.cells(), 0, 1))
+
+    def test_a_sample_can_have_every_possible_triple(self):
+        impossible = {
+            "a pair": lambda c: c.a == c.b,
+            "a triple": lambda c: (c.c, c.d, c.e) == ("1", "2", "3"),
+        }
+        cells = crossing.Table(dict.fromkeys("abcde", "123"), impossible).cells()
+        samples = [crossing.sample(cells, 0, seed, crossing.TRIPLES) for seed in range(5)]
+        for seed, sample in enumerate(samples):
+            for dimensions in itertools.combinations(range(5), 3):
+                project = operator.itemgetter(*dimensions)
+                self.assertEqual(set(map(project, sample)), set(map(project, cells)))
+            self.assertLess(len(sample), len(cells) / 2)
+            self.assertEqual(sample, crossing.sample(cells, 0, seed, crossing.TRIPLES))
+        self.assertNotEqual(set(samples[0]), set(samples[1]))
 
     def test_a_comparison_finds_the_cells_that_became_wrong(self):
         right, wrong = ("right", ""), ("silent", "")

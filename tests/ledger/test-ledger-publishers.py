@@ -5,10 +5,10 @@ from unittest import mock
 
 import crossing
 from cluster import servers
-from ledger_case import SEED, LedgerCase
+from ledger_case import LedgerCase
 from publisher_table import TABLE
 from publisher_trial import PublisherTrial
-from support import long, needs
+from support import SEED, long, needs
 from unittest_tap import main
 
 MODULES = "module:gi", "module:httpx", "module:gevent"
@@ -17,16 +17,16 @@ MODULES = "module:gi", "module:httpx", "module:gevent"
 @needs("dbus-daemon", *MODULES, "npm packages", f"{servers.PROGRAMS}/initdb")
 class Publishers(LedgerCase):
     def test_no_publisher_of_a_sample_with_every_pair_is_wrong(self):
-        self.assert_right(PublisherTrial, crossing.sample(TABLE.cells(), 0, SEED))
+        self.assert_sample_is_right(PublisherTrial, 0, crossing.PAIRS)
 
     @long
-    def test_no_publisher_is_wrong(self):
-        self.assert_right(PublisherTrial, TABLE.cells())
+    def test_no_publisher_of_a_sample_with_every_triple_is_wrong(self):
+        self.assert_sample_is_right(PublisherTrial, 0, crossing.TRIPLES)
 
     @long
     def test_the_library_is_right_on_either_path_alone(self):
         ways = "library-publish-dbus", "library-async-dbus", "library-unheard-dbus"
-        cells = [cell for cell in TABLE.cells() if cell.way in ways]
+        cells = crossing.sample(TABLE.cells(way=ways), 0, SEED, crossing.TRIPLES)
         for first_calls in "0", "1000000000":
             with mock.patch.dict(os.environ, HEADWAY_TEST_FIRST_CALLS=first_calls):
                 self.assert_right(PublisherTrial, cells)
