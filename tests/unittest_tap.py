@@ -8,6 +8,7 @@ linters do, reports them through Tap.
 
 from __future__ import annotations
 
+import gc
 import os
 import sys
 import time
@@ -143,6 +144,8 @@ def run(suite: unittest.TestSuite) -> None:
     print(f"1..{suite.countTestCases()}", flush=True)
     if IS_LONG:
         diagnose(f"HEADWAY_SEED={SEED}")
+    # Otherwise each full collection goes through all the imported modules, and so does the exit.
+    gc.freeze()
     result = TapResult()
     suite.run(result)
     sys.exit(0 if result.wasSuccessful() else 1)

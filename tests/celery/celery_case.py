@@ -20,8 +20,11 @@ import rig
 from rig import PATIENCE, wait_for
 
 HERE = pathlib.Path(__file__).resolve().parent
-PRELUDE = """import json, os, sys, time, celery, kombu
+# The imports leave hardly any garbage, so looking for it would only slow down each start.
+PRELUDE = """import gc; gc.disable()
+import json, os, sys, time, celery, kombu
 from shop import *
+gc.enable()
 def show(*values): print(json.dumps(values[0] if len(values) == 1 else values), flush=True)
 def refusal(call):
     try: call()

@@ -4,6 +4,7 @@
 SETTINGS in the environment is a Python expression with further settings.
 """
 import ctypes
+import gc
 import os
 import sys
 import time
@@ -13,6 +14,9 @@ from celery import Celery, signals
 from celery.exceptions import Reject
 from kombu import Exchange, Queue
 from kombu.common import Broadcast
+
+# Otherwise each full collection goes through all the imported modules, and so does the exit.
+gc.freeze()
 
 app = Celery("shop", broker="headway://", backend="headway://")
 app.conf.update(
