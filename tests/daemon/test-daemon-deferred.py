@@ -24,7 +24,7 @@ import zlib
 
 from daemon_harness import NO_RATES, Case, ask, diagnose, main, read_text, wait_until
 from releases import running_release
-from support import IS_LONG, long, needs
+from support import IS_LONG, SEED, long, needs
 
 MIB = 1 << 20
 TAIL_BYTES_MAX, BYTES_MAX = 128 << 10, 16 * MIB
@@ -734,9 +734,7 @@ class Wear(DeferredCase):
 @needs("release:0.11.0")
 class Releases(DeferredCase):
     def test_crashes_at_random_before_and_after_an_upgrade(self):
-        seed = int(os.environ.get("HEADWAY_SEED", time.time_ns()))
-        diagnose(f"seed {seed}")
-        dice = random.Random(seed)
+        dice = random.Random(SEED)
         with running_release("0.11.0"):
             self.begin(12, keepBytes=MIB)
         for life in range(40):

@@ -531,14 +531,12 @@ class Resuming(Project):
 
 
 class Stress(Project):
-    SCRIPT = f"""
-import os, pathlib, sys, unittest
-sys.path.append({str(TESTS)!r})
-import unittest_tap
+    SCRIPT = """
+import os, pathlib, unittest, unittest_tap
 class Base:
     def tearDown(self):
-        runner = pathlib.Path(f"/proc/{{os.getppid()}}/stat").read_text().split()[3]
-        children = pathlib.Path(f"/proc/{{runner}}/task/{{runner}}/children").read_text().split()
+        runner = pathlib.Path(f"/proc/{os.getppid()}/stat").read_text().split()[3]
+        children = pathlib.Path(f"/proc/{runner}/task/{runner}/children").read_text().split()
         with open("../runs", "a") as file:
             print(self.id(), os.environ["HEADWAY_SEED"], *children, file=file)
     def test_inherited(self): pass
@@ -559,7 +557,7 @@ unittest_tap.main()
         for old, new in edits:
             script = script.replace(old, new)
         self.write(self.script_of("daemon-sizes"), script)
-        self.done = self.call("scripts/stress.py", "--runs=2")
+        self.done = self.call("scripts/stress.py", "--runs=2", PYTHONPATH=str(TESTS))
         self.assertEqual(self.done.returncode, status, self.done.stdout + self.done.stderr)
         return [line.removeprefix("__main__.").split() for line in self.take_runs()]
 
