@@ -222,6 +222,17 @@ class TruthTest(RowsCase):
         self.page.press("Escape")
         self.wait_focus("tea")
 
+    def test_the_jobs_stay_when_the_request_for_the_groups_meets_an_outage(self):
+        self.begin(1)
+        self.open_page()
+        self.wait_jobs(1)
+        self.page.run(
+            "{ const real = fetch; window.failures = 0; "
+            'fetch = (url, options) => url.includes("/groups?") ? Promise.reject(failures++) : real(url, options) };0'
+        )
+        harness.wait_for(lambda: self.page.run("failures") >= 2, "a repeated request")
+        self.assertEqual(self.page.text("#job-rows .open, #groups b"), "thumbnails #1")
+
     def test_the_notice_of_an_outage_ends_with_it(self):
         self.begin(1)
         self.open_page()
