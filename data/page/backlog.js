@@ -7,6 +7,7 @@ export const KEPT_CHARACTERS = 32e6
 export const QUIET_EVENTS = 200 // kept in addition, when a flood pushes them out
 const RUN_GAP_MS = 500 // at most, between two events of a run
 const RUN_EVENTS = 10 // at least, in a run that is folded
+const RUN_TOPICS = 50 // at least, in a run of several topics that is folded
 
 export function entryOf(bus, {id, type, topic = type, principal = 'system', retain, _meta}, text) {
   // A publisher may put anything into _meta.
@@ -24,19 +25,61 @@ export function entryOf(bus, {id, type, topic = type, principal = 'system', reta
   }
 }
 
-// Counts `entry` in its run, which can be longer than a backlog. `runs` has the latest of each
-// principal and topic. The entries may come oldest first or newest first.
+// A run is a series of events of one principal and topic, and can be longer than a backlog. A flood
+// may have a new topic for each event, so each new run also counts in a `wider` one, of the topics
+// with the same first segment. In turn, that counts in one of all topics of the principal. So a
+// quiet event stays apart from a flood of its own principal, if their first segments differ.
+const isRapid = run => run.count >= (run.level === 0 ? RUN_EVENTS : RUN_TOPICS)
+
+function countInRun(runs, entry, level) {
+  const label =
+    level === 0 ? entry.topic : level === 1 ? `${entry.topic.split('.')[0]}.*` : t('many topics')
+  const key = level === 0 ? entry.runKey : `${level} ${label} ${entry.retain} ${entry.principal}`
+  let run = runs.get(key)
+  if (!(Math.abs(entry.time - run?.time) <= RUN_GAP_MS)) {
+    run = {
+      key,
+      label,
+      level,
+      count: 0,
+      wider: level < 2 ? countInRun(runs, entry, level + 1) : null,
+    }
+    runs.set(key, run)
+  }
+  run.count++
+  run.time = entry.time
+  return run
+}
+
+// The floods that are under way stay, or their last events would pass for quiet ones.
+function forgetRuns(runs, time) {
+  for (const [key, run] of runs)
+    if (!isRapid(run) || Math.abs(time - run.time) > RUN_GAP_MS) runs.delete(key)
+  if (runs.size > KEPT_EVENTS / 2) runs.clear()
+}
+
+// Counts `entry` in its runs, of which `runs` has the latest for each key. The entries may come
+// oldest first or newest first.
 export function joinRun(runs, entry) {
-  const latest = runs.get(entry.runKey)
-  entry.run = Math.abs(entry.time - latest?.time) <= RUN_GAP_MS ? latest : {count: 0}
-  entry.run.count++
-  entry.run.time = entry.time
-  if (runs.size > KEPT_EVENTS) runs.clear()
-  runs.set(entry.runKey, entry.run)
+  if (runs.size > KEPT_EVENTS) forgetRuns(runs, entry.time)
+  entry.run = countInRun(runs, entry, 0)
   return entry
 }
 
-export const isInRapidRun = entry => entry.run?.count >= RUN_EVENTS
+// Returns the widest rapid run of `entry`, or null.
+function findRapidRun(entry) {
+  let found = null
+  for (let run = entry.run; run; run = run.wider) if (isRapid(run)) found = run
+  return found
+}
+
+const foldKeyOf = entry => findRapidRun(entry)?.key ?? entry.runKey
+
+// The topic of a row, or what stands for its topics.
+export const labelOf = row =>
+  row.every(({topic}) => topic === row[0].topic) ? row[0].topic : findRapidRun(row[0]).label
+
+export const isInRapidRun = entry => findRapidRun(entry) !== null
 export const countCharacters = entries => entries.reduce((sum, {text}) => sum + text.length, 0)
 
 // A Backlog keeps the newest entries. An entry is an event, or a note of the page, which has a tone.
@@ -102,7 +145,7 @@ export class Backlog {
     return copy
   }
 
-  // The rows, newest first. Each is an array of one entry, or of a run of one principal and topic.
+  // The rows, newest first. Each is an array of one entry, or of a folded run.
   // A run whose newest entry is in the set `unfolded` has a row for each entry.
   toRows(unfolded) {
     const rows = this.quiet.map(entry => [entry])
@@ -120,9 +163,10 @@ export class Backlog {
 function splitSections(entries) {
   const [sections, times] = [[], new Map()]
   for (const entry of entries) {
-    if (entry.tone || !(entry.time - times.get(entry.runKey) <= RUN_GAP_MS)) sections.push([])
+    const key = foldKeyOf(entry)
+    if (entry.tone || !(entry.time - times.get(key) <= RUN_GAP_MS)) sections.push([])
     sections.at(-1).push(entry)
-    times.set(entry.runKey, entry.time)
+    times.set(key, entry.time)
   }
   return sections
 }
@@ -130,18 +174,19 @@ function splitSections(entries) {
 // Runs that overlap are sorted by name, or their rows would swap places with each event.
 function compareRuns(a, b) {
   if (a[0].id > b.at(-1).id || b[0].id > a.at(-1).id) return a[0].id - b[0].id
-  return a[0].runKey.localeCompare(b[0].runKey)
+  return foldKeyOf(a[0]).localeCompare(foldKeyOf(b[0]))
 }
 
 function foldSection(entries, unfolded) {
   const runs = new Map()
   for (const entry of entries) {
-    if (!runs.has(entry.runKey)) runs.set(entry.runKey, [])
-    runs.get(entry.runKey).push(entry)
+    const key = foldKeyOf(entry)
+    if (!runs.has(key)) runs.set(key, [])
+    runs.get(key).push(entry)
   }
   const isFolded = run => run.length >= RUN_EVENTS && !unfolded?.has(run.at(-1))
   return [
-    ...entries.filter(entry => !isFolded(runs.get(entry.runKey))).map(entry => [entry]),
+    ...entries.filter(entry => !isFolded(runs.get(foldKeyOf(entry)))).map(entry => [entry]),
     ...[...runs.values()].filter(isFolded).sort(compareRuns),
   ]
 }

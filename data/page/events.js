@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 // The events of the chosen bus: their list, its filters and searches, and the dialog of one event.
-import {Backlog, KEPT_EVENTS, entryOf, isInRapidRun, joinRun} from './backlog.js'
+import {Backlog, KEPT_EVENTS, entryOf, isInRapidRun, joinRun, labelOf} from './backlog.js'
 import {SCAN_EVENTS, SCAN_REQUESTS, findQuiet, parseTarget, readBelow, readFrom} from './history.js'
 import {
   $,
@@ -385,7 +385,7 @@ function drawRow(row, run) {
   const cells = entry.tone
     ? ['', '', '', entry.text, '', '']
     : [
-        entry.topic,
+        labelOf(run),
         run.length > 1 ? `× ${run.length}` : '',
         entry.retain ? t('retained') : '',
         dataOf(entry.text, ROW_CHARACTERS),

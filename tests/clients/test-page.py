@@ -402,6 +402,34 @@ class ListTest(PageCase):
         self.open_page()
         self.page.wait_text('#rows', r'(?s)right\s+× \d\d.*left\s+× \d\d.*battery')
 
+    def test_a_flood_with_a_topic_for_each_event_is_folded(self):
+        orders = [f'order.{number}.paid' for number in range(300)]
+        self.publish_runs('door', *orders[:200], 'battery.low', *orders[200:])
+        self.open_page()
+        self.page.wait_text('#rows', r'(?s)order\.\*\s+× 100\s.*battery.low.*order\.\*\s+× 99\s.*left out.*door')
+        self.page.click('#event-0 .topic')
+        self.page.wait_text('#rows .topic', '^order.299.paid order.298.paid ')
+
+    def test_topics_with_nothing_in_common_are_folded_from_fifty_on(self):
+        for bus, count in ('few', 49), ('many', 50):
+            self.shell(f'headway pub {bus} --ndjson', ''.join(f'{{"topic": "f{number}", "data": 1}}\n' for number in range(count)))
+        self.open_page()
+        self.page.click('#buses [title^=many]')
+        self.page.wait_text('#rows', r'^\S+\s+many topics\s+× 50\s')
+        self.page.click('#buses [title^=few]')
+        self.page.wait_text('#rows .topic', '^f48 f47 ')
+
+    def test_a_flood_of_topics_that_is_longer_than_the_list_hides_no_quiet_event(self):
+        self.publish_runs('battery')
+        self.open_page()
+        self.wait_ids(1)
+        for first in range(0, 5040, 504):
+            self.publish_runs(*(f'order.{number}' for number in range(first, first + 504)))
+            self.page.wait_text('#event-0 .id', f'#{first + 505}$')
+        self.page.run('document.getElementById("events").focus()')
+        self.page.press('End')
+        self.page.wait_text('#rows', r'(?s)^(?!.*order\.\d).*order\.\*.*left out\s+\S+\s+battery')
+
     def test_a_flood_that_is_longer_than_the_list_hides_no_quiet_event(self):
         self.publish_runs('battery', 'battery')
         self.open_page()
