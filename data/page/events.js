@@ -1,7 +1,15 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 // The events of the chosen bus: their list, its filters and searches, and the dialog of one event.
 import {Backlog, KEPT_EVENTS, entryOf, isInRapidRun, joinRun, labelOf} from './backlog.js'
-import {SCAN_EVENTS, SCAN_REQUESTS, findQuiet, parseTarget, readBelow, readFrom} from './history.js'
+import {
+  SCAN_EVENTS,
+  SCAN_REQUESTS,
+  TARGET_HELP,
+  findQuiet,
+  parseTarget,
+  readBelow,
+  readFrom,
+} from './history.js'
 import {
   $,
   REASONS,
@@ -13,11 +21,14 @@ import {
   dayOrClock,
   earlierPublishers,
   explain,
+  isPattern,
   join,
   matchesPattern,
   nameOf,
   navigate,
+  noteClosed,
   showEnvelope,
+  suggestPattern,
   t,
   updates,
   write,
@@ -32,6 +43,7 @@ const BANNER_MS = 60000
 
 let chosenBus = null
 let quietSearch = null // the AbortController of the search for the events that a flood hides
+let hasQuietSearchFailed = false
 let eventStream = null
 let all = new Backlog()
 let matching = new Backlog() // apart from `all`, so that a flood pushes no rare match out
@@ -92,8 +104,17 @@ async function completeFirstEvents() {
   const {signal} = quietSearch
   notePublishers(all.entries)
   if (!leftOut || !(all.floor > 1)) return
-  const quiet = await findQuiet(chosenBus, all.entries.findLast(({id}) => id).id + 1, signal)
+  write($('quiet'), t('Searching for quiet events behind the flood…'))
+  hasQuietSearchFailed = false
+  const floor = all.entries.findLast(({id}) => id).id + 1
+  const {quiet, reached, error} = await findQuiet(chosenBus, floor, signal).catch(error => ({
+    error,
+  }))
   if (signal.aborted) return
+  hasQuietSearchFailed = Boolean(error)
+  if (error)
+    return write($('quiet'), t('The search for quiet events has failed: %', explain(error)))
+  write($('quiet'), reached ? t('Searched for quiet events back to #%', `${reached}`) : '')
   notePublishers(quiet)
   for (const backlog of [all, paused?.unfiltered]) backlog?.prependQuiet(quiet, leftOut)
   if (paused?.unfiltered) paused.shown.prependQuiet(quiet.filter(passes), leftOut)
@@ -123,9 +144,11 @@ function readEvents(bus) {
     } else if (type === 'replay_complete') {
       if ($('missed').dataset.tone === 'warn') showBanner('')
       if (wasAway) addNote(t('Reconnected without losing events'), 'good')
-      if (!hasReplayed) completeFirstEvents().catch(explain)
+      if (!hasReplayed) completeFirstEvents()
       hasBegun = hasReplayed = true
       wasAway = false
+    } else if (type === 'closed' && data.reason === 'bus') {
+      noteClosed(bus)
     } else if (type === 'closed' && data.reason === 'limit') {
       showBanner(t('This bus has reached its subscriber limit'), 'warn')
     }
@@ -139,6 +162,8 @@ function readEvents(bus) {
   chosenBus = bus
   quietSearch?.abort()
   quietSearch = new AbortController()
+  hasQuietSearchFailed = false
+  write($('quiet'), '')
   eventStream?.close()
   eventStream = new Stream(bus, {last: FIRST_EVENTS}, onEvent, onBreak)
   eventStream.open()
@@ -221,8 +246,7 @@ function hasText({topic, type, principal, text}, wanted) {
 // A text with a star is a topic pattern only if it is a valid one.
 function setSearch(text) {
   const [wanted, normalized] = [text.trim(), normalize(text.trim())]
-  searchPattern =
-    wanted.includes('*') && wanted.split('.').every(part => /^(\*|[^*\s]+)$/.test(part)) && wanted
+  searchPattern = wanted.includes('*') && isPattern(wanted) && wanted
   searchTest = searchPattern
     ? event => matchesPattern(wanted, event.topic)
     : wanted && (event => hasText(event, normalized))
@@ -308,10 +332,13 @@ async function loadNewer(backlog, wanted, signal) {
 
 async function jump(text, signal) {
   const {id, start} = parseTarget(text)
+  // headwayd judges a duration, but its message names other forms than those of this field.
   const {
     entries: [first],
     hasLoss,
-  } = await readFrom(chosenBus, start, 1)
+  } = await readFrom(chosenBus, start, 1).catch(error => {
+    throw error.code === 'invalid_option' ? new Error(TARGET_HELP) : error
+  })
   signal.throwIfAborted()
   if (!first)
     return id && hasLoss
@@ -355,6 +382,7 @@ $('newer').onclick = () =>
     return outcome
   })
 
+$('target').title = TARGET_HELP
 $('history').onsubmit = submission => {
   submission.preventDefault()
   runSearch(signal => jump($('target').value.trim(), signal))
@@ -413,7 +441,8 @@ function draw() {
   isDrawPending = false
   list.hidden = entries.length === 0
   $('no-events').hidden = !list.hidden
-  write($('no-events'), describeEmptyList())
+  if (list.hidden)
+    write($('no-events'), join(describeEmptyList(), suggestPattern($('search').value.trim())))
   const first = Math.min(entries.length, Math.floor(Math.max(0, list.scrollTop) / height))
   const count = Math.min(entries.length - first, Math.ceil(list.clientHeight / height) + 1)
   while (rows.children.length > count) rows.lastChild.remove()
@@ -554,6 +583,7 @@ updates.addEventListener('open', () => eventStream?.open())
 updates.addEventListener('close', () => eventStream?.close())
 // The outage may have ended a search.
 updates.addEventListener('recovery', () => {
+  if (hasQuietSearchFailed) completeFirstEvents()
   if (!search && isFiltered() && !$('reach').textContent) searchSoon()
 })
 addEventListener('popstate', restoreSearch)

@@ -80,7 +80,8 @@ export async function readFrom(bus, start, count, topic) {
   return {entries: [...reserve, ...entries], ceiling, more, hasLoss}
 }
 
-// Resolves to the newest events below `floor` that belong to no rapid run, oldest first.
+// Resolves to the newest `quiet` events below `floor`, which belong to no rapid run, oldest first.
+// If the search has given up, the result also has the id that it has `reached`.
 export async function findQuiet(bus, floor, signal) {
   const runs = new Map()
   let [quiet, characters] = [[], 0]
@@ -94,8 +95,12 @@ export async function findQuiet(bus, floor, signal) {
     characters += countCharacters(older.entries)
     if (quiet.length >= QUIET_EVENTS || characters > 2 * KEPT_CHARACTERS) break
   }
-  return quiet.reverse()
+  return {quiet: quiet.reverse(), reached: floor > 1 && quiet.length < QUIET_EVENTS && floor}
 }
+
+export const TARGET_HELP = t(
+  'Enter an id such as #123, a local time such as 18:00 or 2026-12-24 18:00, or how long ago, such as 30s, 10m, 2h or 1d',
+)
 
 // Returns the `start` for readFrom(), and the `id` if `text` names one. headwayd does not know the
 // time zone of the browser, so local times are converted here.
@@ -108,8 +113,7 @@ export function parseTarget(text) {
   const parts = text && text.match(/^(\d{4}-\d\d-\d\d)?[ T]?(?:(\d\d?)(:\d\d.*))?$/)
   const [, day, hour = '', rest = ':00'] = parts || []
   const time = new Date(parts ? `${day ?? today()}T${hour.padStart(2, '0')}${rest}` : NaN)
-  if (Number.isNaN(time.getTime()))
-    throw new Error(t('Enter an id such as #123, or a time such as 18:00, 2026-12-24 18:00 or 10m'))
+  if (Number.isNaN(time.getTime())) throw new Error(TARGET_HELP)
   // A time without a date means the last time that the clock showed it.
   if (!day && time > Date.now()) time.setDate(time.getDate() - 1)
   return {start: {since: `@${Math.max(0, time) / 1000}`}}

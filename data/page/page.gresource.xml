@@ -3,9 +3,13 @@
 <gresources>
   <gresource prefix="/org/headway/page">
     <file>backlog.js</file>
+    <file>compose.js</file>
     <file>events.js</file>
     <file>history.js</file>
     <file>index.html</file>
+    <file>job-actions.js</file>
+    <file>job-dialog.js</file>
+    <file>job-info.js</file>
     <file>jobs.js</file>
     <file>page.css</file>
     <file>page.js</file>

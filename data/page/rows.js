@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 // A click must act on the row that the user saw, so a list holds still while the pointer or the
 // keyboard's focus is in it. Its rows then keep their places, even those that no longer belong
-// there, and new ones are added at the end.
+// there, and new ones are added at the end. A control in a bar keeps its place under the pointer too.
 
 const HELD_ROWS = 200 // at most, because the pointer may rest on a list for hours
 
 const wantedRows = new Map() // what each held list shows once it is released
-let pointed = null // the list and the row under the pointer, and the place of that row
+let pointed = null // the list and the row under the pointer, or the bar and the control, and its place
 let usesKeyboard = false // a click also leaves the focus in a row, where nobody is looking for it
 
 // Gets the event `release` when a list may no longer be held.
@@ -54,37 +54,57 @@ function releaseSoon() {
   })
 }
 
-// The distance from the top of the document, which scrolling does not change.
-function measureTop(element) {
-  let top = element.getBoundingClientRect().top
-  for (let outer = element.parentElement; outer; outer = outer.parentElement) top += outer.scrollTop
-  return top
+// The distances from the corner of the document, which scrolling does not change.
+function measure(element) {
+  let {left, top} = element.getBoundingClientRect()
+  for (let outer = element.parentElement; outer; outer = outer.parentElement) {
+    left += outer.scrollLeft
+    top += outer.scrollTop
+  }
+  return {left, top}
 }
 
-// A side list would be cut off at the edge of its panel, so the whole panel shifts.
-const shiftedPartOf = list => (list.matches('ul') && list.closest('.panel')) || list
+// A side list or a bar would be cut off at the edge of its panel, so the whole panel shifts. That of
+// a bar is not translated, because it would take the fixed button "Pause" along.
+function shiftBy(x, y) {
+  const {list} = pointed
+  pointed.shift = {x, y}
+  if (list.matches('.tools')) {
+    list.style.left = x ? `${x}px` : ''
+    list.closest('.panel, dialog').style.top = y ? `${y}px` : ''
+  } else {
+    const part = (list.matches('ul') && list.closest('.panel')) || list
+    part.style.translate = y ? `0 ${y}px` : ''
+  }
+}
 
-// A card, a notice or a line of another row can appear above the row under the pointer. The list
-// then shifts by the same distance in the other direction.
+// A card, a notice or a line of another row can appear above what is under the pointer, and a
+// counter beside it can grow. Its list or bar then shifts by the same distance in the other direction.
 const anchor = new MutationObserver(() => {
   if (!pointed.row.checkVisibility()) return pointAt(null)
-  pointed.shift += pointed.top - measureTop(pointed.row)
-  shiftedPartOf(pointed.list).style.translate = `0 ${pointed.shift}px`
+  const [{place, shift}, {left, top}] = [pointed, measure(pointed.row)]
+  shiftBy(shift.x + place.left - left, shift.y + place.top - top)
 })
 
-function pointAt(target) {
+// Returns the list or the bar of controls around `target`, and the row or control in it.
+function findPointed(target) {
+  const bar = target?.closest('.tools')
+  if (bar) return [bar, target.closest('button, input, select') ?? bar]
   // The list of events reuses its rows as it scrolls, so it counts as one row.
   const row = target?.closest('tbody > tr, li, #rows')
-  const list = row?.id === 'rows' ? row : row?.parentElement
-  const shift = pointed && pointed.list === list ? pointed.shift : 0
+  return [row?.id === 'rows' ? row : row?.parentElement, row]
+}
+
+function pointAt(target) {
+  const [list, row] = findPointed(target)
   if (pointed && pointed.list !== list) {
-    shiftedPartOf(pointed.list).style.translate = ''
+    shiftBy(0, 0)
     releaseSoon()
   }
-  pointed = row ? {list, row, shift, top: measureTop(row)} : null
+  pointed = row ? {list, row, shift: pointed?.shift ?? {x: 0, y: 0}, place: measure(row)} : null
   // The browser's own scroll anchoring would make up for the same distance again.
   document.body.style.overflowAnchor = row ? 'none' : ''
-  if (row && !row.closest('dialog'))
+  if (row && !row.closest('dialog li'))
     anchor.observe(document.body, {
       subtree: true,
       childList: true,
@@ -105,8 +125,7 @@ addEventListener(
   ({target}) => {
     if (!pointed || !target.closest('li > :first-child')) return
     anchor.disconnect()
-    shiftedPartOf(pointed.list).style.translate = ''
-    pointed.shift = 0
+    shiftBy(0, 0)
   },
   true,
 )

@@ -558,6 +558,10 @@ class OpenApiTest(harness.Case):
             "/page/history.js",
             "/page/recipes.js",
             "/page/rows.js",
+            "/page/compose.js",
+            "/page/job-actions.js",
+            "/page/job-dialog.js",
+            "/page/job-info.js",
         ):
             self.call("GET", path)
         self.assertEqual(self.call("GET", "/openapi.json"), DOCUMENT)

@@ -135,7 +135,7 @@ class JobsTest(JobsCase):
         )
         self.wait_tone("bad")
         self.page.click("#buses [title^=mail]")
-        self.page.wait_text("#jobs", r"(?s)Waiting 1\b.*once a worker has created a group")
+        self.page.wait_text("#jobs", r"(?s)Waiting 1\b.*no group yet.*welcome")
         self.assertRegex(self.page.text("#buses [title^=mail]"), "no worker")
         self.page.click("#trouble")
         self.page.wait_text(
@@ -217,7 +217,7 @@ class JobsTest(JobsCase):
         self.page.wait_text(
             "#job-result", r'^{\s+"result": \[\s+12345678901234567890,\s+"}"\s+]\s+}$'
         )
-        self.assertEqual(self.page.text("#job-state, #retry-job, #cancel-job"), "done")
+        self.assertEqual(self.page.text("#job-state, #retry-job, #cancel-job").strip(), "done")
 
     def test_jobs_are_changed_alone_as_a_selection_and_as_all_that_match(self):
         self.begin(5)
@@ -229,7 +229,7 @@ class JobsTest(JobsCase):
         self.wait_jobs(*range(8, 1, -1))
         for row in 5, 7:
             self.page.click(f"#job-rows tr:nth-child({row}) input")
-        self.page.wait_text("#job-tools", r"Retry 2 selected\s+Discard 2 selected")
+        self.page.wait_text("#job-tools", r"Discard 2 selected\s+Retry 2 selected")
         self.page.click("#cancel-jobs")
         self.page.wait_text("#confirm", r"cannot be undone.\s+#4 #2")
         self.page.click("#confirmed")

@@ -222,6 +222,60 @@ class TruthTest(RowsCase):
         self.page.press("Escape")
         self.wait_focus("tea")
 
+    def test_a_queue_without_a_group_lists_its_events(self):
+        self.shell("headway create photos --queue")
+        self.add_photos(1, 2)
+        self.open_page()
+        self.wait_jobs(1, 2)
+        self.page.wait_text("#jobs-advice", "no group yet")
+        self.page.click("#tabs [value=all]")
+        self.wait_jobs(2, 1)
+        for selector in "#select-jobs", "#job-rows .open":
+            self.assertEqual(self.page.text("#cancel-jobs, #retry-jobs, .cancel").strip(), "")
+            self.page.click(selector)
+        self.page.wait_text("#job-data", "IMG_0002")
+        self.assertEqual(self.page.text("#cancel-job").strip(), "")
+        self.shell("headway group create photos thumbnails")
+        self.page.click("#cancel-job")
+        self.page.wait_text("#job-state", "cancelled")
+
+    def test_a_refused_event_is_trouble_until_it_is_removed(self):
+        self.shell("headway create news")
+        self.start(*"headway handle news --phase=pre --name=never -- false".split())
+        harness.wait_for(lambda: "never" in self.shell("headway info news"), "the guard")
+        self.shell("headway pub news coffee 1 --in=1h; headway pub news tea 1 --in=1h --key=tea")
+        self.call("news/scheduled/advance", key="tea")
+        harness.wait_for(lambda: "tea" in self.shell("headway scheduled news --refused"), "tea")
+        self.open_page()
+        self.page.wait_text("#trouble[data-tone=bad]", r"news\s+refused scheduled events: 1$")
+        self.page.wait_text("#buses", r"(?s)1 scheduled.*1 refused")
+        self.page.click("#trouble")
+        self.page.wait_text("#tabs [data-tone=bad]", "Scheduled 2")
+        self.page.wait_text("#schedule-rows", r"(?s)refused\s+tea.*denied.*coffee")
+        self.page.click("#schedule-rows .cancel")
+        self.page.click("#confirmed")
+        self.page.wait_text("#outcome", "Removed from the schedule: 1")
+        self.page.wait_text("#healthy", "No trouble with jobs")
+
+    def test_removing_an_event_that_has_gone_says_so(self):
+        self.shell("headway pub news tea 1 --in=1h --key=tea")
+        self.open_page()
+        self.page.click("#to-jobs")
+        self.page.click("#schedule-rows .cancel")
+        self.call("news/scheduled/advance", key="tea")
+        harness.wait_for(lambda: "tea" in self.shell("headway log news"), "the event")
+        self.page.click("#confirmed")
+        self.page.wait_text("#outcome", "^Nothing was removed.*no longer")
+
+    def test_a_question_does_not_outlast_the_last_bus(self):
+        self.begin(1)
+        self.open_page()
+        self.page.click("#cancel-jobs")
+        self.page.wait_text("#question", "photos")
+        self.shell("headway close photos")
+        self.page.wait_text("#empty", "No buses yet")
+        self.page.wait_text("dialog", "^$")
+
     def test_the_jobs_stay_when_the_request_for_the_groups_meets_an_outage(self):
         self.begin(1)
         self.open_page()

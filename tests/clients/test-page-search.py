@@ -158,6 +158,45 @@ class SearchTest(SearchCase):
         self.page.wait_text("#reach", "No older events")
         self.wait_ids(2102)
 
+    def test_it_says_that_it_is_searching_behind_a_flood_and_why_it_cannot(self):
+        self.shell("headway pub mail letter 1; headway pub news battery.low 5 --principal=quiet")
+        self.count(2, 400)
+        self.open_page()
+        for refusal, outcome in ("not now", "quiet events has failed: not now$"), (None, "^$"):
+            self.page.click("#buses [title^=mail]")
+            self.wait_ids(1)
+            self.assertEqual(self.page.text("#quiet"), "")
+            self.hold_requests("news/log")
+            self.page.click("#buses [title^=news]")
+            self.page.wait_text("#quiet", "^Searching for quiet events behind the flood")
+            self.release_requests(refusal)
+            self.page.wait_text("#quiet", outcome)
+        self.page.wait_text("#rows", "battery.low")
+
+    def test_both_filters_suggest_a_pattern_for_a_star_without_a_dot(self):
+        self.shell("headway create shop --queue; headway pub shop shop.order 1")
+        self.open_page()
+        self.page.click("#job-topic")
+        self.page.type("shop*")
+        self.page.wait_text("#no-jobs", r"^A star stands for whole parts.*Try shop\.\*$")
+        self.page.click("#to-events")
+        self.filter_for("shop*")
+        self.page.wait_text("#no-events", r"no event that matches.*Try shop\.\*$")
+        self.filter_for("shop.*")
+        self.wait_ids(1)
+
+    def test_go_to_explains_the_times_that_it_takes(self):
+        self.publish_three()
+        self.open_page()
+        for target in "6pm", "10 parsecs", "yesterday", "25:00", "":
+            self.go_to("1h")
+            self.page.wait_text("#reach", "^Showing #1$")
+            self.go_to(target)
+            self.page.wait_text("#reach", "local time such as 18:00.*how long ago.*10m, 2h")
+        self.assertEqual(
+            self.page.run('document.getElementById("target").title'), self.page.text("#reach")
+        )
+
     def test_a_search_goes_on_after_an_outage_whose_notice_goes(self):
         self.shell("headway create news --storage=durable")
         self.count(1, 300)

@@ -87,6 +87,19 @@ class PageCase(BrowserCase):
     def wait_ids(self, *ids):
         self.page.wait_text('#rows .id', '^' + r'\s+'.join(f'#{id}' for id in ids) + '$')
 
+    def hold_requests(self, pattern):
+        """Keeps the requests whose URL matches @pattern in the browser, until release_requests()."""
+        self.page.run(f'''{{ const real = fetch, held = [];
+            window.held = Object.assign(held, {{end: () => {{ fetch = real }}}});
+            fetch = (url, options) => !new RegExp({pattern!r}).test(url) ? real(url, options) :
+                new Promise(resolve => held.push(resolve)).then(error =>
+                    error ? Response.json({{error, code: 'denied'}}, {{status: 403}}) : real(url, options)) }};0''')
+
+    def release_requests(self, refusal=None):
+        """Sends the held requests, or answers them with the message @refusal. Returns their number."""
+        harness.wait_for(lambda: self.page.run('held.length'), 'a held request')
+        return self.page.run(f'held.end(); held.map(resolve => resolve({json.dumps(refusal)})).length')
+
     def assert_accessible(self):
         self.page.run(read(harness.HERE, 'node_modules', 'axe-core', 'axe.min.js') + ';0')
         self.assertEqual(self.page.run('axe.run({preload: false}).then(result => result.violations.map('
@@ -535,6 +548,28 @@ class SilenceTest(PageCase):
         self.page.wait_text('#readers', 'prog:asleep.py')
         self.headwayd.publish('news', 'weather.wind')
         self.page.wait_text('#readers', 'evicted, never read')
+
+    def test_it_says_that_the_shown_bus_was_closed(self):
+        self.shell('for bus in mail news; do headway pub $bus door 1; done')
+        self.open_page()
+        for bus, view in ('news', '#bus'), ('mail', '#empty'):
+            self.page.click(f'#buses [title^={bus}]')
+            self.page.wait_text('#bus', bus)
+            self.wait_ids(1)
+            self.shell(f'headway close {bus}')
+            self.page.wait_text(view, 'mail|No buses yet')
+            self.page.wait_text('#notices', f'The bus {bus} was closed')
+        self.assert_accessible()
+
+    def test_it_says_that_a_bus_was_closed_while_the_page_was_away(self):
+        self.publish_three()
+        self.open_page()
+        self.wait_ids(3, 2, 1)
+        self.page.run('dispatchEvent(new PageTransitionEvent("pagehide", {persisted: true}))')
+        self.headwayd.wait_subscribers('news', 0)
+        self.shell('headway close news')
+        self.page.run('dispatchEvent(new PageTransitionEvent("pageshow", {persisted: true}))')
+        self.page.wait_text('#notices', 'The bus news was closed')
 
     def test_awaited_names_beyond_the_list_are_counted(self):
         for number in range(12):
