@@ -2,6 +2,7 @@
 """A test that uses the page of the chat of docs/streaming.md in a browser."""
 import json
 import os
+import re
 
 import harness
 from chat_case import ChatCase
@@ -10,21 +11,90 @@ LONG_LEASE = {"leaseMs: 5000": "leaseMs: 300_000", "lease=5": "lease=300"}
 INTERRUPTED = "Interrupted. Some or all of this turn may have run."
 # The model waits after its tenth token for as long as the file `hold` exists.
 GATES = {
-    "else yield await": "else { while (number > 10 && existsSync('hold')) "
-    "await setTimeout(20, 0, { signal }); yield await",
-    "`${number} `, { signal });": "`${number} `, { signal }); }",
+    "    if (unit === 'lines')": "while (!unit && number > 10 && existsSync('hold')) "
+    "await setTimeout(20, 0, { signal }); if (unit === 'lines')",
     "import { Client": "import { existsSync } from 'node:fs'; import { Client",
     "await asyncio.sleep": "while number > 10 and os.path.exists('hold'):\n"
     "                await asyncio.sleep(0.02)\n            await asyncio.sleep",
     "import re": "import os, re",
 }
+# What both models write for 21.
+LAID_OUT = "1 2 3 4 5 6 7 8 9 10\n    11 12 13 14 15 16 17 18 19 20\n21 "
+# Hooks for tamper().
+HOLD = "send => new Promise(resolve => window.proceed = resolve).then(send)"
+FAIL = "send => Promise.reject(new TypeError('Failed to fetch'))"
+LOSE_RESPONSE = "send => send().then(() => Promise.reject(new TypeError('Failed to fetch')))"
 
 
 def counted(count):
     return " ".join(str(number + 1) for number in range(count))
 
 
-class PageCase(ChatCase):
+class Visitor:
+    """What a SiteCase does on the page of either chat."""
+
+    def wait_words(self, selector, pattern):
+        """Like wait_text(), but all white space between words counts as one space."""
+
+        def read():
+            return " ".join(self.page.text(selector).split())
+
+        try:
+            harness.wait_for(lambda: re.search(pattern, read()), f"{pattern!r} in {selector}")
+        except AssertionError as error:
+            raise AssertionError(f"{error}: {read()[-500:]!r}") from None
+
+    def call(self, name, body=""):
+        """Returns the result of the back end, or the status of its refusal."""
+        return self.page.run(
+            f"fetch('/api/{name}', {{method: 'POST', body: '{body}'}})"
+            ".then(response => response.ok ? response.json() : response.status)"
+        )
+
+    def tamper(self, name, hook):
+        """Passes the next such call to `hook`, as a function that sends the request."""
+        self.page.run(
+            f"""{{ const original = fetch;
+            let hook = {hook};
+            window.fetch = (url, options) => {{
+                const send = () => original(url, options);
+                if (!hook || url !== '/api/{name}') return send();
+                const response = hook(send);
+                hook = null;
+                return response;
+            }}; }}"""
+        )
+
+    def type(self, text, *keys):
+        """Types at the cursor, so that text which the page has left in the field stays."""
+        self.page.run(f"document.execCommand('insertText', false, {json.dumps(text)})")
+        self.page.press(*keys)
+
+    def field(self):
+        return self.page.run("document.forms[0].question.value")
+
+    def list_jobs(self):
+        """Returns the questions that have reached the queue."""
+        lines = self.shell("headway log questions --data").splitlines()
+        return [json.loads(line)["question"] for line in lines]
+
+    def find_boxes(self, selector):
+        return self.page.run(
+            f"[...document.querySelectorAll({selector!r})]"
+            ".map(element => ({...element.getBoundingClientRect().toJSON()}))"
+        )
+
+    def use_phone(self):
+        self.page.command(
+            "Emulation.setDeviceMetricsOverride",
+            width=360,
+            height=640,
+            deviceScaleFactor=1,
+            mobile=True,
+        )
+
+
+class PageCase(Visitor, ChatCase):
     def start_site(self, port, changes=None):
         super().start_site(port, {**GATES, **(changes or {})})
         self.open(self.url)
@@ -75,15 +145,8 @@ class PageCase(ChatCase):
 
     def assert_shows(self, state, count):
         self.page.wait_text("article:last-child output", f"^{state}$")
-        self.page.wait_text("article:last-child .text", f"^{counted(count)}$")
+        self.wait_words("article:last-child .text", f"^{counted(count)}$")
         self.assertEqual(self.page.text("#error"), "")
-
-    def call(self, name, body=""):
-        """Returns the result of the back end, or the status of its refusal."""
-        return self.page.run(
-            f"fetch('/api/{name}', {{method: 'POST', body: '{body}'}})"
-            ".then(response => response.ok ? response.json() : response.status)"
-        )
 
     def drop_stored_answers(self):
         bus = self.bus()

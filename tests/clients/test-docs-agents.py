@@ -323,14 +323,14 @@ class PageTest(PageCase):
         self.assert_requests(reversed(pages), action)
         self.decide("allow")
         self.assert_requests(pages, "")
-        self.page.wait_text(".text", "^1 2 Pushed.$")
+        self.wait_words(".text", "^1 2 Pushed.$")
 
         self.submit("Count to 1, then push")
         self.page.wait_text("#requests code", "count-to-1$")
         self.decide("deny")
         self.page.wait_text("article output", "^Done Done$")
         self.page.load(self.url)
-        self.page.wait_text(".text", "^1 2 Pushed. 1 Not pushed.$")
+        self.wait_words(".text", "^1 2 Pushed. 1 Not pushed.$")
         self.assert_requests([self.page], "")
 
     def test_a_tab_is_told_that_another_has_decided_first(self):
@@ -348,7 +348,7 @@ class PageTest(PageCase):
         self.page.wait_text("#notice", "already decided")
         self.worker.resume()
         self.page.wait_text("#requests output", "^No longer open$")
-        self.page.wait_text(".text", "^1 Not pushed.$")
+        self.wait_words(".text", "^1 Not pushed.$")
         self.submit("Count to 1")
         self.assertEqual(self.page.text("#notice"), "")
 

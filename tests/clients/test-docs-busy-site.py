@@ -177,7 +177,7 @@ class BusySiteTest(VisitorCase):
 
     async def reload(self, user):
         answers = await self.site.call(user, "list")
-        self.assertIn(self.latest[user], answers)
+        self.assertIn(self.latest[user], [answer | {"isRunning": True} for answer in answers])
         await self.check_page(user, self.latest[user])
 
     async def run_site(self):

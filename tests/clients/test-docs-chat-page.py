@@ -6,7 +6,8 @@ import signal
 
 import chromium
 import harness
-from chat_page import INTERRUPTED, LONG_LEASE, PageCase, counted
+from chat_page import FAIL, HOLD, INTERRUPTED, LAID_OUT, LONG_LEASE, LOSE_RESPONSE
+from chat_page import PageCase, counted
 from support import long, require
 
 WAITS = "Waiting for your permission"
@@ -17,6 +18,18 @@ CLICK_AT_ONCE = """{
     window.observer = new MutationObserver(click);
     observer.observe(list, {childList: true});
 }"""
+# Each event takes the page a millisecond. `longest` is the most that it reads between two timers.
+SLOW_DEVICE = """{
+    const parse = JSON.parse;
+    let count = 0;
+    window.longest = 0;
+    setInterval(() => count = 0);
+    JSON.parse = (...values) => {
+        for (const end = performance.now() + 1; performance.now() < end;);
+        longest = Math.max(longest, ++count);
+        return parse(...values);
+    };
+}"""
 
 
 class Scenarios:
@@ -24,12 +37,6 @@ class Scenarios:
 
     def assert_states(self, *states):
         self.page.wait_text("article output", f"^{' '.join(states)}$")
-
-    def find_boxes(self, selector):
-        return self.page.run(
-            f"[...document.querySelectorAll({selector!r})]"
-            ".map(element => ({...element.getBoundingClientRect().toJSON()}))"
-        )
 
     def assert_field(self, text):
         self.page.wait_text("form button:enabled", "Ask")
@@ -54,7 +61,7 @@ class Scenarios:
         self.assertEqual(self.find_boxes("[name=allow]"), boxes)
         self.page.click_at(first["x"] + 5, first["y"] + 5, 2)
         self.decide("deny")
-        self.page.wait_text(".text", "^1 Pushed. 1 2 Not pushed.$")
+        self.wait_words(".text", "^1 Pushed. 1 2 Not pushed.$")
         self.page.wait_text("#requests output", "^Allowed Denied$")
         self.assertEqual(self.page.text("#notice"), "")
 
@@ -69,7 +76,7 @@ class Scenarios:
         self.page.run("observer.disconnect(); dispatchEvent(new Event('resize')); click()")
         for _ in range(2):
             self.decide("deny")
-        self.page.wait_text(".text", "^1 Not pushed. 1 2 Not pushed.$")
+        self.wait_words(".text", "^1 Not pushed. 1 2 Not pushed.$")
 
     def test_stop_stays_under_the_pointer(self):
         self.start_chat()
@@ -107,13 +114,16 @@ class Scenarios:
             self.assert_shows("Stopped", 10)
             self.page.wait_text("#notice", "^$")
 
-    def test_a_quota_on_buses_is_a_refusal_and_no_outage(self):
-        self.start_chat()
+    def use_up_buses(self):
         self.page.wait_text("form button", "Ask")
         url = f"127.0.0.1:{self.headwayd.port}/bus/answers.$n"
         create = f"curl -fs --oauth2-bearer $(cat web.token) -X PUT {url} --json {{}}"
         self.shell(f"n=0; while n=$((n + 1)); {create}; do :; done")
         self.page.command("Network.clearBrowserCookies")  # makes this a new user
+
+    def test_a_quota_on_buses_is_a_refusal_and_no_outage(self):
+        self.start_chat()
+        self.use_up_buses()
         self.submit("Kept")
         self.page.wait_text("#notice", "^The chat has no room")
         self.assert_field("Kept")
@@ -121,10 +131,160 @@ class Scenarios:
         self.page.wait_text("#error", "The chat has no room")
         self.assertEqual(self.page.text("#outage"), "")
 
+    def test_the_refusal_of_a_new_user_goes_when_there_is_room(self):
+        self.start_chat()
+        self.use_up_buses()
+        self.submit("1")
+        self.page.wait_text("#notice", "^The chat has no room")
+        self.shell("headway close answers.1")
+        self.wait_words("[role=alert]", "^$")
+        self.page.press("Enter")
+        self.assert_shows("Done", 1)
+
+    def test_a_refusal_goes_when_its_cause_has_gone(self):
+        self.start_chat({"QUESTION_MAX = 100_000": "QUESTION_MAX = 5"})
+        self.shell("headway group pause questions writers")
+        self.submit("123456")
+        self.page.wait_text("#notice", "too long")
+        self.type("1")
+        self.assertEqual(self.page.text("#notice"), "")
+        for _ in range(10):
+            self.call("ask", "1")
+        self.page.press("Enter")
+        self.page.wait_text("#notice", "^You have 10 unanswered questions")
+        self.type("2")
+        self.assertIn("10 unanswered", self.page.text("#notice"))
+        self.shell("headway group resume questions writers")
+        self.page.wait_text("#notice", "^$")
+        self.assert_field("2")
+
+    @long(also_small=True)
+    def test_questions_are_sent_and_answers_are_shown_as_they_were_written(self):
+        self.start_chat()
+        self.assert_field("")
+        self.assertTrue(self.page.run("document.forms[0].question.placeholder"))
+        self.tamper("ask", HOLD)
+        self.type("1 red", "Enter", "Enter")
+        self.type("2  <b>green</b>", "Enter", "Enter")
+        self.type("2")
+        self.page.run("proceed()")
+        self.assert_states("Done", "Done")
+        self.type("1", "Enter")
+        self.assert_states("Done", "Done", "Done")
+        questions = ["1 red", "2  <b>green</b>", "21"]
+        self.assertEqual(self.list_jobs(), questions)
+        self.assertEqual(self.page.text("h3"), " ".join(questions))
+        self.assertEqual(self.page.text("article:last-child .text"), LAID_OUT)
+
+    def test_a_question_that_fails_is_not_mixed_with_the_next(self):
+        self.start_chat()
+        self.assert_field("")
+        self.tamper("ask", f"send => ({HOLD})({FAIL})")
+        self.type("1 red", "Enter")
+        self.type("2 gr")
+        self.page.run("proceed()")
+        self.page.wait_text("#notice", "may not have arrived")
+        self.type("een", "Enter")
+        self.assert_states("Done")
+        self.page.wait_text("#unsent", "1 red$")
+        self.type("1 red", "Enter")
+        self.assert_states("Done", "Done")
+        self.assertEqual(self.page.text("#unsent"), "")
+        self.tamper("ask", FAIL)
+        self.type("3 blue", "Enter")
+        self.page.wait_text("#notice", "may not have arrived")
+        self.type("4 pink", "Enter")
+        self.assert_states("Done", "Done", "Done")
+        self.assertEqual(self.list_jobs(), ["2 green", "1 red", "4 pink"])
+
+    def test_a_question_whose_response_is_lost_is_asked_once(self):
+        self.start_chat()
+        self.assert_field("")
+        self.wait_readers(self.call("watch")["bus"], 1)
+        # The page cannot learn that the question has arrived until it gets the list.
+        self.tamper("list", HOLD)
+        self.tamper("ask", LOSE_RESPONSE)
+        self.type("1", "Enter")
+        self.page.wait_text("#notice", "may not have arrived")
+        self.tamper("ask", LOSE_RESPONSE)
+        self.page.press("Enter")
+        self.page.wait_text("#notice", "may not have arrived")
+        harness.wait_for(lambda: self.page.run("'proceed' in window"), "the call for the list")
+        self.page.run("proceed()")
+        self.assert_states("Done")
+        self.assert_field("")
+        self.assertEqual(self.page.text("#notice"), "")
+        self.type("1", "Enter")
+        self.assert_states("Done", "Done")
+        self.assertEqual(self.list_jobs(), ["1", "1"])
+
+    def test_a_notice_about_a_request_goes_with_that_request(self):
+        self.start_chat()
+        self.submit("1 push")
+        self.tamper("allow", FAIL)
+        self.decide("allow")
+        self.page.wait_text("#notice", "decision may not have arrived")
+        (topic,) = self.call("watch")["requests"]
+        self.call("deny", topic)  # as another tab does
+        self.assert_states("Done")
+        self.assertEqual(self.page.text("#notice"), "")
+
+        self.submit("2 push")
+        self.tamper("allow", HOLD)
+        self.decide("allow")
+        (topic,) = self.call("watch")["requests"]
+        self.call("deny", topic)
+        self.page.run("proceed()")
+        self.page.wait_text("#notice", "already decided")
+        self.assert_states("Done", "Done")
+        self.call("ask", "3 push")
+        self.assert_states("Done", "Done", WAITS)
+        self.assertEqual(self.page.text("#notice"), "")
+
+    def test_a_tab_follows_a_new_login(self):
+        self.start_chat()
+        self.submit("1 push")
+        self.assert_states(WAITS)
+        self.page.command("Network.clearBrowserCookies")
+        self.submit("2")
+        self.assert_states("Done")
+        self.assertEqual(self.page.text("h3, fieldset, #stops p"), "2")
+
+        self.page.command("Network.clearBrowserCookies")
+        self.call("ask", "3")  # as another tab does
+        self.page.run("dispatchEvent(new Event('focus'))")
+        self.assert_shows("Done", 3)
+        self.assertEqual(self.page.text("h3"), "3")
+
+    def test_a_flood_leaves_the_page_time_for_its_user(self):
+        self.start_chat()
+        self.assert_field("")
+        self.wait_readers(self.call("watch")["bus"], 1)
+        self.tamper("list", HOLD)  # so that the events pile up
+        self.submit("1000 lines")
+        harness.wait_for(lambda: self.page.run("'proceed' in window"), "the call for the list")
+        self.shell("headway wait questions")
+        self.page.run(f"{SLOW_DEVICE} proceed()")
+        self.assert_states("Done")
+        self.assertLess(self.page.run("longest"), 100)
+
+    def test_only_a_running_answer_has_stop_after_a_flood(self):
+        self.start_chat(LONG_LEASE)
+        self.ask(2)
+        self.assert_shows("Done", 2)
+        self.ask_and_hold(30)
+        self.drop_stored_answers()
+        self.page.load(self.url)
+        self.assert_states(*["No longer available"] * 2)
+        self.assertEqual(self.page.text("#stops span"), "Count to 30")
+        self.page.hover("form button")
+        self.release()
+        self.page.wait_text("#stops span", "^$")
+
     def test_a_refusal_gives_its_reason_and_keeps_the_question(self):
         self.start_chat()
         self.worker.kill()
-        self.assert_field("Count to 500")
+        self.assert_field("")
         # nginx refuses the second of these.
         for size, reason in (100_001, "too long.* 100000 characters"), (1_100_000, r"too long\.$"):
             self.page.run("document.forms[0].question.style.display = 'none'")  # saves its layout
@@ -161,7 +321,7 @@ class Scenarios:
         self.assert_states(WAITS)
         self.decide("allow")
         self.assert_states("Done")
-        self.assertEqual(self.page.text(".text"), "1 2 Pushed.")
+        self.wait_words(".text", "^1 2 Pushed.$")
 
     def test_an_unfinished_answer_hides_no_later_one(self):
         self.start_chat()
@@ -180,7 +340,7 @@ class Scenarios:
         self.press_stop()
         self.assert_states("Writing", "Done", "Stopped")
         self.release()
-        self.page.wait_text(".text", f"^{counted(30)} 1 Pushed. {counted(10)}$")
+        self.wait_words(".text", f"^{counted(30)} 1 Pushed. {counted(10)}$")
 
     @long(also_small=True)
     def test_answers_can_be_read_and_stopped_after_a_restart_of_the_application(self):
@@ -203,7 +363,7 @@ class Scenarios:
         self.assert_states("Writing", "Stopped")
         self.release()
         self.assert_states("Done", "Stopped")
-        self.assertEqual(self.page.text(".text"), f"{counted(30)} {counted(10)}")
+        self.wait_words(".text", f"^{counted(30)} {counted(10)}$")
 
     def test_an_idle_page_says_that_the_server_is_unreachable_until_it_is_back(self):
         self.start_chat({"PATIENCE_MS = 5000": "PATIENCE_MS = 1000"})
@@ -228,19 +388,13 @@ class Scenarios:
         self.start_chat(hangs)
         self.submit("1 push")
         self.decide("allow")
-        self.page.wait_text(".text", "^1 Pushed.$")
+        self.wait_words(".text", "^1 Pushed.$")
         self.worker.kill()
         self.assert_states(INTERRUPTED)
 
     def test_a_phone_shows_long_words_and_the_request(self):
         self.start_chat({**LONG_LEASE, "git push": "git push " + "y" * 100})
-        self.page.command(
-            "Emulation.setDeviceMetricsOverride",
-            width=360,
-            height=640,
-            deviceScaleFactor=1,
-            mobile=True,
-        )
+        self.use_phone()
         self.submit(f"1 push {'x' * 2000}")
         self.assert_states(WAITS)
         for box in self.find_boxes("article output, fieldset, input, form button"):

@@ -289,7 +289,7 @@ class Logins:
         self.assertTrue(answer, login)
         self.assertRegex(answer["topic"], r"^[0-9a-f]{32}\.\d+$")
         self.assertEqual(await self.site.read(login, answer), ["1", "2"], login)
-        self.assertEqual(await self.site.call(login, "list"), [answer])
+        self.assertEqual(await self.site.call(login, "list"), [answer | {"isRunning": False}])
         self.buses.add(answer["bus"])
 
     async def check_logins(self):

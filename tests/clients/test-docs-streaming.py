@@ -15,7 +15,7 @@ from site_case import ROOT
 from support import long, needs, require
 
 ENDLESS = 1_000_000
-# The model fails for the question that the form suggests.
+# The model fails for a question with the number 500.
 FAILURES = {
     "  const [, count": "  if (question.includes('500')) throw Error('secret');\n  const [, count",
     "    found =": "    assert '500' not in question, 'secret'\n    found =",
@@ -52,7 +52,7 @@ class Scenarios:
         self.worker.kill()
         self.page.load(self.url)
         self.page.wait_text("output", "^Done Done$")
-        self.assertEqual(self.page.text(".text"), f"{counted(20)} {counted(5)}")
+        self.wait_words(".text", f"^{counted(20)} {counted(5)}$")
         self.wait_readers(self.bus(), 1)
 
     def test_the_stop_button_stops_the_model(self):
@@ -73,7 +73,7 @@ class Scenarios:
     def test_a_stop_is_shown_while_no_worker_runs(self):
         self.start_chat()
         self.worker.kill()
-        self.page.click("form button")
+        self.submit("Count to 500")
         self.page.wait_text("output", "^Waiting$")
         self.press_stop()
         self.page.wait_text("output", "^Stopped$")
@@ -127,7 +127,7 @@ class Scenarios:
     @long(also_small=True)
     def test_a_failure_is_kept_from_the_visitor_and_leaves_the_queue(self):
         self.start_chat(FAILURES)
-        self.page.click("form button")
+        self.submit("Count to 500")
         self.page.wait_text("output", "^Failed$")
         self.ask(5)
         self.assert_shows("Done", 5)
@@ -158,7 +158,7 @@ class Scenarios:
         self.start_chat()
         self.ask_and_hold(200)
         self.release()
-        self.page.wait_text(".text", "15")
+        self.wait_words(".text", "15")
         self.headwayd.end(signal.SIGKILL)
         time.sleep(6)  # longer than the lease
         self.headwayd.start()
@@ -183,7 +183,7 @@ class Scenarios:
         self.open(self.url)
         harness.wait_for(is_read_on_both, "a reader on each machine")
         self.release()
-        self.page.wait_text(".text", "15")
+        self.wait_words(".text", "15")
         leader.end(signal.SIGKILL)
         for self.page in self.page, first:
             self.page.command("Page.bringToFront")
@@ -204,7 +204,7 @@ class Scenarios:
         self.ask(7)
         self.page.load(self.url)
         self.page.wait_text("output", "^No longer available No longer available Done$")
-        self.assertEqual(self.page.text(".text").strip(), counted(7))
+        self.wait_words(".text", f"^{counted(7)}$")
 
     def test_a_job_that_runs_twice_shows_one_answer(self):
         self.start_chat()

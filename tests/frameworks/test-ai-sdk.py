@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """The chat of docs/ai-sdk.md in Chromium, with the mock model of the AI SDK."""
+import json
 import os
 import signal
 
@@ -8,6 +9,7 @@ import harness
 import node_package
 import servers
 from chat_case import TwoMachines
+from chat_page import FAIL, HOLD, LAID_OUT, LOSE_RESPONSE, Visitor
 from framework_case import FrameworkCase, main
 from site_case import example
 from support import needs
@@ -25,7 +27,7 @@ MODEL = {
 }
 
 
-class AiChatCase(FrameworkCase):
+class AiChatCase(Visitor, FrameworkCase):
     def prepare_headwayd(self):
         self.shell("\n".join(self.commands("group create")))
 
@@ -49,12 +51,12 @@ class AiChatCase(FrameworkCase):
         return example("sh", part, {**self.changes, " &": ""}, "streaming.md").splitlines()
 
     def bus(self):
-        return self.page.run("fetch('/api/list', {method: 'POST'}).then(r => r.json())")[0]["bus"]
+        return self.call("list")[0]["bus"]
 
     def ask(self, count):
-        self.page.wait_text("button", "Ask")
+        self.page.wait_text("button:enabled", "Ask")
         self.page.run(f"document.forms[0].question.value = 'Q{count}'")
-        self.page.click("form button")
+        self.page.click("form button:last-child")
 
     def ask_and_hold(self):
         self.write("hold", "")
@@ -65,7 +67,21 @@ class AiChatCase(FrameworkCase):
         os.unlink(f"{self.folder}/hold")
 
     def assert_shows(self, pattern):
-        self.page.wait_text("p:not(:empty), button", f"^{pattern}$")
+        self.wait_words("p, button:enabled", f"^{pattern}$")
+
+    def press_stop(self):
+        self.page.click("button")
+
+    def switch_to(self, page):
+        self.page = page
+        page.command("Page.bringToFront")
+
+    def list_conversations(self):
+        """Returns the questions that the model got with each job."""
+        return [
+            [each["parts"][0]["text"] for each in json.loads(job) if each["role"] == "user"]
+            for job in self.list_jobs()
+        ]
 
     def assert_survives_reload(self, pattern):
         self.assert_shows(pattern)
@@ -88,16 +104,16 @@ class ChatTest(AiChatCase):
         self.headwayd.start()
         self.release()
         self.assert_survives_reload("Q2 1 2 Q5 1 2 3 4 5 Ask")
-        self.wait_readers(self.bus(), 0)
+        self.wait_readers(self.bus(), 1)
 
     def test_the_stop_button_stops_the_model_after_a_reload(self):
         self.ask_and_hold()
         self.assert_survives_reload("Q5 1 2 3 Stop")
-        self.page.click("button")
+        self.press_stop()
         self.wait_log("aborted")
-        self.assert_survives_reload("Q5 1 2 3 Ask")
+        self.assert_survives_reload("Q5 1 2 3 Stopped Ask")
         self.ask(2)
-        self.assert_shows("Q5 1 2 3 Q2 1 2 Ask")
+        self.assert_survives_reload("Q5 1 2 3 Stopped Q2 1 2 Ask")
 
     def test_a_failure_of_the_model_is_shown_without_its_text(self):
         for count in 98, 99:
@@ -151,7 +167,7 @@ class ChatTest(AiChatCase):
         self.assert_shows("Q5 1 2 3 Stop The server is unreachable.*")
         self.serve(self.app_port, *self.app_command)
         self.assert_survives_reload("Q5 1 2 3 Stop")
-        self.page.click("button")
+        self.press_stop()
         self.wait_log("aborted")
 
     def test_a_dropped_answer_is_an_error(self):
@@ -163,19 +179,158 @@ class ChatTest(AiChatCase):
         harness.wait_for(lambda: not self.shell(log), "the retention")
         self.page.load(self.url)
         self.assert_shows("Q5 The answer is no longer available Stop Ask")
-        self.page.click("button")
+        self.press_stop()
         self.wait_log("aborted")
+        self.assert_survives_reload("Q5 The answer is no longer available Ask")
 
     def test_a_new_conversation_follows_one_that_is_too_long(self):
         self.ask(2)
         self.assert_shows("Q2 1 2 Ask")
         self.ask("x" * 100_000)
-        self.assert_shows("Q2 1 2 The text is too long. The limit is 100000 characters. Ask")
+        self.assert_shows("Q2 1 2 Ask The text is too long. The limit is 100000 characters.")
         self.assertEqual(self.page.run("document.forms[0].question.value.length"), 100_001)
         self.page.click("[value='New conversation']")
         self.assert_shows("Ask")
         self.ask(3)
         self.assert_survives_reload("Q3 1 2 3 Ask")
+
+    def test_a_refusal_stays_until_an_answer_has_ended(self):
+        self.shell("headway group pause questions writers")
+        self.assert_shows("Ask")
+        self.page.load(f"{self.url}api.js")  # a document that does not follow the questions
+        for _ in range(10):
+            self.call("ask", "[]")
+        self.page.run(f"localStorage['{self.bus()}'] = '{self.call('list')[-1]['topic']}'")
+        self.page.load(self.url)
+        self.wait_readers(self.bus(), 1)
+        streams = len(self.page.requests("/events"))
+        self.ask(1)
+        harness.wait_for(lambda: self.page.requests("/events")[streams:], "the next stream")
+        self.assert_shows("Stop Ask You have 10 unanswered.*")
+        self.press_stop()
+        self.assert_shows("Ask")
+        self.assertEqual(self.field(), "Q1")
+
+    def test_all_tabs_show_one_conversation(self):
+        self.assert_shows("Ask")
+        first = self.page
+        self.visit()
+        second = self.page
+        self.switch_to(first)
+        for count in 1, 2, 3:
+            self.ask(count)
+            self.assert_shows(f".*Q{count} [ 123]* Ask")
+        self.switch_to(second)
+        earlier = "Q1 1 Q2 1 2 Q3 1 2 3"
+        self.assert_shows(f"{earlier} Ask")
+        self.ask_and_hold()
+        self.switch_to(first)
+        self.assert_shows(f"{earlier} Q5 1 2 3 Stop")
+        self.wait_readers(self.bus(), 1)
+        self.release()
+        self.assert_survives_reload(f"{earlier} Q5 1 2 3 4 5 Ask")
+
+        self.page.click("[value='New conversation']")
+        self.assert_survives_reload("Ask")
+        self.switch_to(second)
+        self.assert_shows("Ask")
+        self.ask(1)
+        self.assert_shows("Q1 1 Ask")
+        self.switch_to(first)
+        self.assert_survives_reload("Q1 1 Ask")
+
+    def test_a_tab_that_is_behind_does_not_replace_the_turn_of_another(self):
+        self.tamper("ask", HOLD)
+        self.ask(1)
+        harness.wait_for(lambda: self.page.run("'proceed' in window"), "the call")
+        first = self.page
+        self.visit()
+        self.ask(2)
+        self.assert_shows("Q2 1 2 Ask")
+        self.switch_to(first)
+        self.page.run("proceed()")
+        self.assert_shows("Q2 1 2 Ask The conversation has changed.*")
+        self.page.press("Enter")
+        self.assert_shows("Q2 1 2 Q1 1 Ask")
+        self.assertEqual(self.list_conversations(), [["Q2"], ["Q2", "Q1"]])
+
+    def test_a_tab_follows_a_new_login_without_the_old_conversation(self):
+        self.ask(1)
+        self.assert_shows("Q1 1 Ask")
+        self.page.command("Network.clearBrowserCookies")
+        self.ask(2)
+        # The page may notice the new login before it sends the question.
+        self.assert_shows("(Ask The conversation has changed.*|Q2 1 2 Ask)")
+        self.page.press("Enter")
+        self.assert_shows("Q2 1 2 Ask")
+        self.assertEqual(self.list_conversations(), [["Q1"], ["Q2"]])
+
+    def test_an_outage_does_not_double_a_question(self):
+        self.ask(1)
+        self.assert_shows("Q1 1 Ask")
+        self.app.kill()
+        for _ in range(2):
+            self.ask(2)
+            self.assert_shows("Q1 1 Ask .*may not have arrived.")
+            self.assertEqual(self.field(), "Q2")
+        self.serve(self.app_port, *self.app_command)
+        self.page.press("Enter")
+        self.assert_shows("Q1 1 Q2 1 2 Ask")
+        self.assertEqual(self.list_conversations(), [["Q1"], ["Q1", "Q2"]])
+
+    def test_a_lost_response_or_ticket_hides_no_answer(self):
+        self.ask(1)
+        self.assert_shows("Q1 1 Ask")
+        for name, hook in ("ask", LOSE_RESPONSE), ("ticket", FAIL):
+            self.page.load(self.url)
+            self.assert_shows(".* Ask")
+            self.wait_readers(self.bus(), 1)
+            self.tamper(name, hook)
+            self.ask_and_hold()
+            self.assertEqual(self.field(), "")
+            self.release()
+            self.assert_shows(".*Q5 1 2 3 4 5 Ask")
+        self.assertEqual(self.list_conversations()[1:], [["Q1", "Q5"], ["Q1", "Q5", "Q5"]])
+
+    def test_questions_and_answers_keep_their_text_and_look_different(self):
+        self.assert_shows("Ask")
+        self.assertTrue(self.page.run("document.forms[0].question.placeholder"))
+        self.tamper("ask", HOLD)
+        self.type("21  <b>red</b>", "Enter", "Enter")
+        self.type("2 green", "Enter")
+        harness.wait_for(lambda: self.page.run("'proceed' in window"), "the call")
+        self.page.run("proceed()")
+        self.assert_shows(".* 20 21 Ask")
+        self.assertEqual(self.page.text(".user"), "21  <b>red</b>")
+        self.assertEqual(self.page.text(".assistant"), LAID_OUT)
+        color = "getComputedStyle(document.querySelector('.%s')).backgroundColor"
+        self.assertNotEqual(self.page.run(color % "user"), self.page.run(color % "assistant"))
+        self.page.press("Enter", "Enter")
+        self.assert_shows(".* 21 2 green 1 2 Ask")
+        self.assertEqual(self.list_conversations()[1:], [["21  <b>red</b>", "2 green"]])
+
+    def test_stop_stays_in_place_on_a_phone(self):
+        self.use_phone()
+        self.shell("headway group pause questions writers")
+        self.ask("100000" + " word" * 500)
+        self.assert_shows(".* Stop")
+        (box,) = self.find_boxes("button:enabled")
+        self.assertTrue(0 <= box["top"] < box["bottom"] <= 640 and box["right"] <= 360, box)
+        self.shell("headway group resume questions writers")
+        self.wait_words(".assistant", " 31 ")
+        self.assertEqual(self.find_boxes("button:enabled"), [box])
+        self.page.click_at(box["x"] + 5, box["y"] + 5, 1)
+        self.assert_shows(".* Stopped Ask")
+
+    def test_an_answer_that_is_stopped_before_it_begins_is_marked(self):
+        self.shell("headway group pause questions writers")
+        self.ask(1)
+        self.assert_shows("Q1 Stop")
+        self.press_stop()
+        self.assert_shows("Q1 Stopped Ask")
+        self.shell("headway group resume questions writers")
+        self.ask(2)
+        self.assert_survives_reload("Q1 Stopped Q2 1 2 Ask")
 
 
 @needs(f"{servers.PROGRAMS}/initdb")

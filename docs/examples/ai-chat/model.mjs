@@ -3,12 +3,18 @@
 import { setTimeout } from 'node:timers/promises';
 import { MockLanguageModelV4 } from 'ai/test';
 
+/** Each line has ten numbers, and every second line is indented. */
+function token(number) {
+  if (number % 10 !== 0) return `${number} `;
+  return number % 20 === 0 ? `${number}\n` : `${number}\n    `;
+}
+
 async function* generate({ prompt, abortSignal }) {
   const count = Number(prompt.at(-1).content[0].text.match(/\d+/)?.[0] ?? 500);
   yield { type: 'text-start', id: 'text' };
   for (let number = 1; number <= count; number++) {
     await setTimeout(20, null, { signal: abortSignal });
-    yield { type: 'text-delta', id: 'text', delta: `${number} ` };
+    yield { type: 'text-delta', id: 'text', delta: token(number) };
   }
   yield { type: 'text-end', id: 'text' };
   const usage = { inputTokens: {}, outputTokens: {} };

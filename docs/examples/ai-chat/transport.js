@@ -1,48 +1,70 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 // Connects useChat to the back end of docs/streaming.md, and reads the answers from headwayd.
 import { createUIMessageStream } from 'ai';
-import { subscribe } from 'headway-client/browser';
 import { call } from './public/api.js';
+import { bus, checkLogin, readEvents } from './public/stream.js';
 
-export const LOST = 'The answer is no longer available';
+const LOST = 'The answer is no longer available';
 const INTERRUPTED = 'The answer was interrupted. Some or all of this turn may have run.';
+const CHANGED = 'The conversation has changed in another tab. Please ask again.';
 
-function follow({ bus, topic, after }, abortSignal) {
-  const ticket = () => call('ticket');
+/** Writes the chunks of an answer, and returns the message of its error, if it has one. */
+async function copyChunks(answer, writer, abortSignal) {
   const loss = new AbortController();
   const signal = AbortSignal.any([abortSignal, loss.signal]);
-  const topics = [topic, `${topic}.*`];
-  const onLoss = () => loss.abort();
-  const options = { ticket, topics, after, signal, onLoss, pauseWhenHidden: true };
-  async function execute({ writer }) {
-    let run;
-    for await (const event of subscribe(`/bus/${bus}/events`, options)) {
-      if (event.type === 'job_cancelled') return;
-      if (event.type === 'job_failed' && event.data.reason === 'lease_expired') {
-        throw new Error(INTERRUPTED);
-      }
-      if (['job_failed', 'job_done'].includes(event.type)) throw new Error('The answer failed');
-      if (event.type !== 'message') continue;
-      // useChat cannot take text back, so only the first run counts, and it must reach its end.
-      run ??= event.topic;
-      if (event.topic !== run) continue;
-      writer.write(event.data);
-      if (['finish', 'error'].includes(event.data.type)) return;
+  const topics = [answer.topic, `${answer.topic}.*`];
+  const options = { topics, after: answer.after, signal, onLoss: () => loss.abort() };
+  let run;
+  for await (const { type, topic, data } of readEvents(options)) {
+    if (type === 'job_cancelled') {
+      return writer.write({ type: 'message-metadata', messageMetadata: { isStopped: true } });
     }
-    if (!abortSignal.aborted) throw new Error(LOST);
+    if (type === 'job_failed' && data.reason === 'lease_expired') return INTERRUPTED;
+    if (['job_failed', 'job_done'].includes(type)) return 'The answer failed';
+    if (type !== 'message') continue;
+    // useChat cannot take text back, so only the first run counts, and it must reach its end.
+    run ??= topic;
+    if (topic !== run) continue;
+    if (data.type === 'error') return data.errorText;
+    writer.write(data);
+    if (data.type === 'finish') return;
   }
-  return createUIMessageStream({ execute, onError: (error) => error.message });
+  return LOST;
 }
 
-/** `answer` is the latest one of the conversation, if it has any. */
-export function createTransport(answer) {
-  return {
-    async sendMessages({ messages, abortSignal }) {
-      answer = call('ask', JSON.stringify(messages));
-      return follow(await answer, abortSignal);
-    },
-    reconnectToStream: async ({ abortSignal }) =>
-      answer ? follow(await answer, abortSignal) : null,
-    stop: async () => call('stop', (await answer).id),
-  };
+function readAnswer(answer, abortSignal) {
+  async function execute({ writer }) {
+    const errorText = await copyChunks(answer, writer, abortSignal);
+    if (errorText !== LOST) answer.isRunning = false;
+    if (errorText) writer.write({ type: 'error', errorText });
+  }
+  return createUIMessageStream({ execute });
+}
+
+export class Transport {
+  /** The latest answer that this tab knows, as the application lists it. */
+  answer;
+  /** Settles when the application has accepted or refused the latest question of this tab. */
+  request;
+  isAsking = false;
+
+  async sendMessages({ messages, abortSignal }) {
+    this.isAsking = true;
+    this.request = this.#ask(JSON.stringify(messages)).finally(() => (this.isAsking = false));
+    await this.request;
+    return readAnswer(this.answer, abortSignal);
+  }
+
+  async reconnectToStream({ abortSignal }) {
+    return readAnswer(this.answer, abortSignal);
+  }
+
+  async #ask(question) {
+    const busOfMessages = bus;
+    if ((await checkLogin()).bus !== busOfMessages) throw new Error(CHANGED);
+    // With this key, only one question can follow each answer, whichever tabs send one.
+    const answer = await call('ask', question, { 'Idempotency-Key': `after-${this.answer?.id}` });
+    if (answer.question !== question) throw new Error(CHANGED);
+    this.answer = answer;
+  }
 }

@@ -5,6 +5,12 @@ import { setTimeout } from 'node:timers/promises';
 import { Client, PermanentFailure } from 'headway-client';
 import { Asker, refuseOnStop } from './permission.mjs';
 
+/** Each line has ten numbers, and every second line is indented. */
+function token(number) {
+  if (number % 10 !== 0) return `${number} `;
+  return number % 20 === 0 ? `${number}\n` : `${number}\n    `;
+}
+
 /**
  * A stand-in for the model, which counts up to the number in the question. For "9000 lines" or
  * "50 files", it yields the output of a tool instead, as fast as it can. After the word "push", it
@@ -15,7 +21,7 @@ async function* model(question, signal, mayRun) {
   for (let number = 1; number <= count; number++) {
     if (unit === 'lines') yield { line: number };
     else if (unit === 'files') yield { file: 'x'.repeat(100_000) };
-    else yield await setTimeout(20, `${number} `, { signal });
+    else yield await setTimeout(20, token(number), { signal });
   }
   if (!question.includes('push')) return;
   yield (await mayRun(`git push origin count-to-${count}`)) ? 'Pushed.' : 'Not pushed.';

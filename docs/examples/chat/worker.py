@@ -9,6 +9,13 @@ import headway
 from permission import Asker, refuse_on_stop
 
 
+def token(number: int) -> str:
+    """Each line has ten numbers, and every second line is indented."""
+    if number % 10 != 0:
+        return f"{number} "
+    return f"{number}\n" if number % 20 == 0 else f"{number}\n    "
+
+
 async def model(question: str, may_run: Callable[[str], Awaitable[bool]]) -> AsyncIterator[object]:
     """A stand-in for the model, which counts up to the number in the question. For "9000 lines" or
     "50 files", it yields the output of a tool instead, as fast as it can. After the word "push", it
@@ -23,7 +30,7 @@ async def model(question: str, may_run: Callable[[str], Awaitable[bool]]) -> Asy
             yield {"file": "x" * 100_000}
         else:
             await asyncio.sleep(0.02)
-            yield f"{number} "
+            yield token(number)
     if "push" in question:
         yield "Pushed." if await may_run(f"git push origin count-to-{count}") else "Not pushed."
 

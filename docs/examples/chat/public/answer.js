@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 // Shows one question of the chat in docs/streaming.md, with its answer.
+import { withdrawNotice } from './api.js';
 import { hasOpenRequest } from './permission.js';
 import { addStopButton } from './stop.js';
 
@@ -18,15 +19,15 @@ export class Answer {
   #runs = new Map(); // the text so far, by topic
   #text;
   #state;
-  #endStopButton;
+  #endStopButton; // while the job is running
 
-  constructor({ question, isShortened, id, topic, after }) {
+  constructor({ question, isShortened, isRunning, id, topic, after }) {
     Object.assign(this, { topic, after });
     const article = document.querySelector('#answer').content.cloneNode(true);
     const title = isShortened ? endWithEllipsis(question) : question;
     [this.#text, this.#state] = article.querySelectorAll('.text, output');
     article.querySelector('h3').textContent = title;
-    this.#endStopButton = addStopButton(id, title);
+    if (isRunning) this.#endStopButton = addStopButton(id, title);
     document.querySelector('#answers').append(article);
   }
 
@@ -41,11 +42,20 @@ export class Answer {
     this.showState();
   }
 
+  /** The text of the answer may still be on its way. */
+  endJob() {
+    if (!this.#endStopButton) return;
+    this.#endStopButton();
+    this.#endStopButton = undefined;
+    withdrawNotice('limit');
+  }
+
   update({ type, topic, data }) {
-    if (type.startsWith('job_')) this.#endStopButton();
+    if (type.startsWith('job_')) this.endJob();
     if (this.end) return;
     if (type === 'message') {
       const text = typeof data === 'string' ? data : ''; // hides the output of tools
+      if (text === '' && this.#runs.has(topic)) return;
       this.#runs.set(topic, (this.#runs.get(topic) ?? '') + text);
       this.#text.textContent = [...this.#runs.values()].at(-1);
     }

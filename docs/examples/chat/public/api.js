@@ -5,43 +5,53 @@ const PATIENCE_MS = 5000;
 const RETRY_MS = 2000;
 const outage = document.querySelector('#outage');
 let pendingCalls = 0;
+let noticeCause;
 
-export const pause = () => new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+export const pause = (ms = RETRY_MS) => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** An error has `isRefusal`, or `isOutage` if the call may have taken effect. */
-export async function call(name, body) {
+/** An error has the `status` of a refusal, or `isOutage` if the call may have taken effect. */
+export async function call(name, body, headers) {
   // While headwayd is down, the application keeps trying instead of answering.
   const timer = setTimeout(() => (outage.hidden = false), PATIENCE_MS);
   pendingCalls++;
-  const response = await fetch(`/api/${name}`, { method: 'POST', body }).catch(() => undefined);
+  const response = await fetch(`/api/${name}`, { method: 'POST', body, headers }).catch(() => {});
+  const result = await response?.json().catch(() => {});
   pendingCalls--;
   clearTimeout(timer);
-  const isOutage = response === undefined || response.status >= 500;
+  const isOutage = !response || response.status >= 500 || (response.ok && result === undefined);
   outage.hidden = !isOutage;
   if (isOutage) throw Object.assign(new Error('The server did not answer.'), { isOutage });
-  if (response.ok) return response.json();
+  const { ok, status } = response;
+  if (ok) return result;
   // The application gives a reason, but nginx answers with a page of its own.
-  const fallback = response.status === 413 ? 'The text is too long.' : `Error ${response.status}.`;
-  const reason = await response.json().catch(() => fallback);
-  throw Object.assign(new Error(reason), { isRefusal: true });
+  const fallback = status === 413 ? 'The text is too long.' : `Error ${status}.`;
+  throw Object.assign(new Error(result ?? fallback), { status });
 }
 
-/** Checks the server while `isWaiting()` is true, during an outage, and after a stream has ended. */
-export async function watchServer(isWaiting) {
-  let hasStreamEnded = false;
+/** Runs `check` while `isWaiting()` is true, and whenever the server or the login is in doubt. */
+export async function watchServer(isWaiting, check) {
+  let isDue = false;
   // subscribe() reconnects silently, but the browser reports each request that has ended.
   new PerformanceObserver((requests) => {
-    hasStreamEnded ||= requests.getEntries().some(({ name }) => name.includes('/bus/'));
+    isDue ||= requests.getEntries().some(({ name }) => name.includes('/bus/'));
   }).observe({ type: 'resource' });
+  // The user may have logged in as somebody else in another window.
+  window.addEventListener('focus', () => (isDue = true));
   for (;;) {
     await pause();
     if (document.hidden || pendingCalls > 0) continue;
-    if (!isWaiting() && outage.hidden && !hasStreamEnded) continue;
-    hasStreamEnded = false;
-    await call('ticket').catch(() => {}); // this needs nginx, the application and headwayd
+    if (!isDue && !isWaiting() && outage.hidden && noticeCause !== 'limit') continue;
+    isDue = false;
+    await check().catch(() => {});
   }
 }
 
-export function notify(text) {
+/** Shows `text` until the next notice, or until `withdrawNotice()` is called with its `cause`. */
+export function notify(text, cause) {
   document.querySelector('#notice').textContent = text;
+  noticeCause = cause;
+}
+
+export function withdrawNotice(cause) {
+  if (cause === noticeCause) notify('');
 }

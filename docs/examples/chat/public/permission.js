@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 // Shows the requests of the user's agents, as docs/agents.md describes.
-import { call, notify } from './api.js';
+import { call, notify, withdrawNotice } from './api.js';
 import { guardClicks } from './clicks.js';
 
 const list = document.querySelector('#requests');
@@ -15,7 +15,8 @@ async function decide(row, name, topic) {
     await call(name, topic);
     row.querySelector('output').value = name === 'allow' ? 'Allowed' : 'Denied';
   } catch (error) {
-    notify(error.isOutage ? 'Your decision may not have arrived.' : error.message);
+    if (!error.isOutage) notify(error.message, row);
+    else if (openRows.has(topic)) notify('Your decision may not have arrived.', topic);
     row.disabled = !error.isOutage || !openRows.has(topic);
   }
 }
@@ -37,6 +38,7 @@ function open(topic, action) {
 function close(topic) {
   const row = openRows.get(topic);
   openRows.delete(topic);
+  withdrawNotice(topic);
   row.disabled = true;
   row.classList.add('closed');
   row.querySelector('output').value ||= 'No longer open';
@@ -45,6 +47,7 @@ function close(topic) {
 export function removeClosedRequests() {
   for (const row of list.querySelectorAll('.closed')) {
     row.remove();
+    withdrawNotice(row);
     ignoreClicksBriefly();
   }
 }

@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 // The stop buttons of the chat. They are above the conversation, whose text would move them.
-import { call, notify } from './api.js';
+import { call, notify, withdrawNotice } from './api.js';
 import { guardClicks } from './clicks.js';
 
 const DOUBT = 'The answer may still be running.';
 const list = document.querySelector('#stops');
 const ignoreClicksBriefly = guardClicks(list);
 let isPointedAt = false;
-let doubtedRow; // of the last stop that has failed
 
 /** Under the pointer, the row of an ended answer stays, or another one would take its place. */
 function removeEndedRows() {
@@ -32,17 +31,13 @@ export function addStopButton(id, question) {
   function end() {
     button.disabled = true;
     removeEndedRows();
-    // The job can be cancelled although the response was lost.
-    const notice = document.querySelector('#notice').textContent;
-    if (doubtedRow === row && notice.startsWith(DOUBT)) notify('');
+    withdrawNotice(row); // the job can be cancelled although the response was lost
   }
   button.onclick = () => {
     if (list.hasAttribute('aria-busy')) return;
     notify('');
     call('stop', id).then(end, (error) => {
-      if (button.disabled) return;
-      doubtedRow = row;
-      notify(`${DOUBT} ${error.message}`);
+      if (!button.disabled) notify(`${DOUBT} ${error.message}`, row);
     });
   };
   list.append(row);
