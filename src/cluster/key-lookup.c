@@ -41,7 +41,8 @@ hw_key_lookup_ask (HwKeyLookup *self, const HwLog *log)
     {
       g_autofree char *member = g_queue_pop_head (&self->wanted);
 
-      g_string_append (g_string_append (json, i > 0 ? "," : ""), member);
+      g_string_append (json, i > 0 ? "," : "");
+      g_string_append (json, member);
     }
   query = hw_query_new (HW_QUERY_FIND_KEYS, log);
   hw_query_add_string (query, g_string_append_c (json, '}'), FALSE);

@@ -35,7 +35,7 @@ generate (JsonNode *root)
   parts = g_strsplit (json->str, "\x1f", -1);
   g_string_assign (json, parts[0]);
   for (guint i = 1; parts[i] != NULL; i++)
-    g_string_append (g_string_append (json, "\\u001f"), parts[i]);
+    g_string_append_printf (json, "\\u001f%s", parts[i]);
   return json;
 }
 

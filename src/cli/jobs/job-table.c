@@ -242,7 +242,7 @@ append_commands (const HwCliJobTable *self, GString *out, GPtrArray *jobs)
       append_shortened (line, commands, row, 0,
                         MAX (room - MIN (needed, room), MIN (room, COMMAND_WIDTH_MIN)));
       if (*remark != '\0' && hw_cli_measure (line->str) + CELL_WIDTH_MIN < self->width)
-        g_string_append (g_string_append (line, GAP "# "), remark);
+        g_string_append_printf (line, GAP "# %s", remark);
       end_line (out, line, self->width);
     }
 }

@@ -29,7 +29,10 @@ hw_cli_job_append_json (GString *out, const HwCliJob *job)
   hw_fields_append_members (g_string_append_c (out, '{'), hw_job_fields, &job->info,
                             &(HwJsonFormat){ 0 });
   if (*job->event != '\0')
-    g_string_append (g_string_append (out, ",\"event\":"), job->event);
+    {
+      g_string_append (out, ",\"event\":");
+      g_string_append (out, job->event);
+    }
   if (job->duration_us > 0)
     g_string_append_printf (out, ",\"durationMs\":%s",
                             HW_CLI_NUMBER ((guint64) job->duration_us / 1000));

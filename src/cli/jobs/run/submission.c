@@ -248,6 +248,7 @@ publish_and_bind (HwRunSubmission *self, Parcel *parcel, int fd, GError **error)
     }
   self->first_id = self->first_id > 0 ? self->first_id : first_id;
   self->last_id = first_id + parcel->n - 1;
+  /* NOLINTNEXTLINE(clang-analyzer-security.ArrayBound): a published parcel has an event */
   self->n_jobs = MAX (self->n_jobs, parcel->indexes[parcel->n - 1] + 1);
   return TRUE;
 }
