@@ -18,8 +18,11 @@ class Debian13(ReadmeChecks, PlatformCase):
         self.assertRegex(self.assert_tests_pass("make check"), r"\n\d+ passed, 0 failed\n$")
         self.assert_has_no_servers()
 
-    def test_4_deb(self):
-        self.shell("DEB_BUILD_OPTIONS=nocheck make deb")
+    def test_4_deb_with_clang(self):
+        """The test of Debian 12 builds the packages with GCC, and runs their tests."""
+        self.shell("DEBIAN_FRONTEND=noninteractive apt-get install --yes clang-22")
+        output = self.shell("CC=clang-22 DEB_BUILD_OPTIONS=nocheck make deb")
+        self.assertIn("(clang 22.", output)
 
     def test_5_clients_and_clusters(self):
         """These suites depend most on the versions of the interpreters and the servers."""
