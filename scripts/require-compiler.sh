@@ -22,10 +22,10 @@ else
 fi
 cat >&2 << END
 Headway needs GCC 16 or Clang 22, or a later version, but $problem.
-Name such a compiler in the variable CC. On Debian 12 and 13, run:
+If you have built Headway before, run "make clean" first, because a build folder keeps its compiler.
+Name the new compiler in the variable CC. On Debian 12 and 13, run:
     sudo apt install clang-22
     export CC=clang-22
-A build folder keeps its first compiler, so run "make clean" if you have built Headway before.
-docs/installing.md says where to get GCC 16.
+sudo drops that variable, so write "sudo make install CC=clang-22". docs/installing.md says where to get GCC 16.
 END
 exit 1
