@@ -11,9 +11,9 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-options=(--random)
+options=()
 if [[ ${1:-} == --renew ]]; then
-    options+=(--renew)
+    options=(--renew)
     shift
 fi
 scripts/install-packages.sh build check check-all packages long
@@ -52,7 +52,7 @@ run_part()
     fi
     list=$(scripts/list-tests.py --part "$1") || return
     mapfile -t tests <<< "$list"
-    scripts/run-tests.py "${options[@]}" --resume="$records/$1" "${tests[@]}"
+    scripts/run-tests.py "${options[@]}" --explore="$records/$1" "${tests[@]}"
 }
 
 log=$(mktemp)

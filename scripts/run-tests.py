@@ -19,7 +19,6 @@ import dataclasses
 import os
 import pathlib
 import platform
-import random
 import re
 import shlex
 import subprocess
@@ -51,10 +50,14 @@ def are_tools_required() -> bool:
     return (system["ID"], system.get("VERSION_ID")) in TESTED_SYSTEMS
 
 
+def is_for_another_tool(case: str) -> bool:
+    return "# SKIP only with " in case
+
+
 def may_skip(case: str) -> bool:
     if case.endswith(" is missing") and are_tools_required():
         return False
-    return os.environ.get("CI") != "true" or "# SKIP only with " in case
+    return os.environ.get("CI") != "true" or is_for_another_tool(case)
 
 
 def failures(result: Result) -> list[str]:
@@ -166,12 +169,11 @@ def main() -> int:
         action="store_true",
         help="measure the programs, and write tests/processor-use.txt",
     )
-    parser.add_argument("--random", action="store_true", help="give each program a random seed")
     parser.add_argument(
-        "--resume",
+        "--explore",
         metavar="FILE",
-        help="note the programs that pass in this file, and count those that it has instead of "
-        "running them, unless a change can have broken them",
+        help="use random seeds, and note the results in this file. A program that has passed there "
+        "runs again only if a change can have broken it, and one that has failed keeps its seed",
     )
     parser.add_argument("tests", nargs="+", metavar="TEST")
     arguments = parser.parse_args()
@@ -184,18 +186,17 @@ def main() -> int:
     # A test that runs this script must not add to the file.
     record = os.environ.pop("HEADWAY_RESULTS", "")
     results = records.read(record, chosen) if record else []
-    passes = records.Passes(arguments.resume) if arguments.resume else None
-    if passes and (valid := passes.read(chosen)):
-        print(f"{len(valid)} of {len(chosen)} programs have already passed; see {arguments.resume}")
-        results += valid
+    progress = records.Progress(arguments.explore) if arguments.explore else None
+    if progress and (passed := progress.find_passed(chosen)):
+        print(f"{len(passed)} of {len(chosen)} programs have already passed; see {progress.path}")
+        results += passed
     n_earlier = len(results)
     finished = {result.program.address for result in results}
-    remaining = [program for program in chosen if program.address not in finished]
-    if arguments.random:
-        remaining = [
-            dataclasses.replace(program, seed=random.randint(0, programs.SEED_MAX))
-            for program in remaining
-        ]
+    remaining = [
+        dataclasses.replace(program, seed=progress.choose_seed(program)) if progress else program
+        for program in chosen
+        if program.address not in finished
+    ]
     if not programs.build(remaining):
         return 1
 
@@ -208,8 +209,10 @@ def main() -> int:
         save_log(result)
         if record:
             records.append(record, result)
-        if passes and not failures(result):
-            passes.add(result)
+        if progress:
+            # The next run may have the tool or the permission for which a case was skipped.
+            is_complete = all(map(is_for_another_tool, result.skipped))
+            progress.add(result, is_complete and not failures(result))
         minutes, seconds = divmod(int(time.monotonic() - began), 60)
         verdict = "FAILED" if failures(result) else "ok" if result.passed else "skipped"
         print(

@@ -51,7 +51,7 @@ def main() -> None:
     parser.add_argument("--since", metavar="COMMIT", help="take all cases changed since then")
     parser.add_argument("tests", nargs="*", metavar="TEST")
     arguments = parser.parse_args()
-    os.environ["HEADWAY_SHORT"] = "1"
+    os.environ.update(HEADWAY_SHORT="1", HEADWAY_REQUIRE_TOOLS="1")
     try:
         chosen = [programs.find(address) for address in arguments.tests]
     except LookupError as error:

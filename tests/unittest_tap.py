@@ -134,6 +134,7 @@ def list_if_requested(names: Iterable[str]) -> None:
     if "HEADWAY_LIST" in os.environ:
         for name in names:
             print("case", name)
+        print("end of cases")
         sys.exit(0)
 
 

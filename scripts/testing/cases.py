@@ -4,9 +4,10 @@ import ast
 import dataclasses
 import pathlib
 import subprocess
+import sys
 
 from . import changes, execution
-from .programs import ROOT, Program
+from .programs import ROOT, Program, introspect, outputs
 
 
 def functions_in(source: str) -> set[tuple[str, str]]:
@@ -34,8 +35,23 @@ def changed_functions(paths: list[str], base: str) -> dict[str, set[str]]:
 def list_cases(program: Program) -> list[str]:
     """The cases of a Python program in its own suite; see tests/unittest_tap.py."""
     listing = dataclasses.replace(program, env={**program.env, "HEADWAY_LIST": "1"})
-    output = execution.execute(listing, patience=1).output
-    return [line.removeprefix("case ") for line in output.splitlines() if line.startswith("case ")]
+    result = execution.execute(listing, patience=1)
+    lines = result.output.splitlines()
+    if "end of cases" not in lines and not result.passed:
+        sys.exit(f"{result.output}cannot list the cases of {program.address}")
+    return [line.removeprefix("case ") for line in lines if line.startswith("case ")]
+
+
+def executables_of(folder: str, paths: list[str]) -> set[str]:
+    """The files that @folder compiles from these sources."""
+    wanted = {pathlib.Path(ROOT, path) for path in paths}
+    return {
+        f"{folder}/{output}"
+        for target in introspect(folder, "targets")
+        for part in target.get("target_sources", [])
+        if wanted.intersection(pathlib.Path(source).resolve() for source in part.get("sources", []))
+        for output in outputs(folder, target)
+    }
 
 
 def find_changed(programs: list[Program], base: str) -> list[tuple[Program, set[str] | None]]:
@@ -49,12 +65,11 @@ def find_changed(programs: list[Program], base: str) -> list[tuple[Program, set[
         for script in changes.with_their_users([path]) if functions else ():
             names.setdefault(script, set()).update(functions)
     whole = changes.with_their_users([path for path in paths if path.endswith(".mjs")])
-    executables = {path.removesuffix(".c") for path in paths if path.endswith(".c")}
+    whole |= executables_of(programs[0].folder, [path for path in paths if path.endswith(".c")])
 
     found: list[tuple[Program, set[str] | None]] = []
     for program in programs:
-        executable = program.files[0].removeprefix(f"{program.folder}/")
-        if executable in executables or whole.intersection(program.files):
+        if whole.intersection(program.files):
             found.append((program, None))
         elif functions := {name for file in program.files for name in names.get(file, ())}:
             found.append((program, functions))

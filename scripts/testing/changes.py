@@ -9,6 +9,7 @@ import tempfile
 
 from .programs import ROOT, Program
 
+EMPTY_TREE = "4b825dc642cb6eb9a060e54bf8d69288fbee4904"
 COMMAND = "src/cli/headway"
 PACKAGING = {"platforms", "portability", "system"}
 # A file affects the tests of these areas, and those that need this target. The first row that
@@ -51,7 +52,10 @@ def changed_files(base: str) -> list[str]:
 
 def find_base() -> str:
     """The commit before the uncommitted change, or else before the last commit."""
-    return "HEAD" if changed_files("HEAD") else "HEAD^"
+    if changed_files("HEAD"):
+        return "HEAD"
+    # In a shallow clone, the last commit seems to add all files.
+    return git("log", "-1", "--format=tformat:%P")[0].partition(" ")[0] or EMPTY_TREE
 
 
 def take_snapshot() -> str:
@@ -66,7 +70,7 @@ def take_snapshot() -> str:
 def compare_snapshots(old: str, new: str) -> list[str] | None:
     """Returns the files that differ, or None if git does not have both snapshots."""
     command = ["git", "-C", ROOT, "diff", "--name-only", "--no-renames", "-z", old, new, "--"]
-    done = subprocess.run(command, capture_output=True, text=True) if new else None
+    done = subprocess.run(command, capture_output=True, text=True) if old and new else None
     return done.stdout.split("\0")[:-1] if done and done.returncode == 0 else None
 
 

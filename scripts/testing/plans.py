@@ -22,7 +22,13 @@ LONG_AREAS = {
 }
 SANITIZED_CLIENT_AREAS = {"cli", "cluster", "lib"}
 # A test file with one of these skips a case or an assertion under the sanitizers.
-SANITIZER_EXCEPTION = r"(?<!def )is_sanitized|SANITIZE|[\"']preloading|faketime"
+SANITIZER_EXCEPTION = "|".join(
+    [
+        "(?<!def )is_sanitized|SANITIZE|libasan|only with a build",
+        # Libraries cannot be preloaded there, and interpreters cannot load libheadway.
+        "[\"']preloading|faketime|FAILING_DISK|LIBRARY_DIR|TYPELIB",
+    ]
+)
 
 
 def in_suites(folder: str, suites: set[str]) -> list[Program]:

@@ -193,6 +193,11 @@ class Selection(Project):
         self.write("README.md")
         self.assertEqual(self.listed("--changed"), ALWAYS)
 
+    def test_in_a_shallow_clone_all_files_count_as_changed(self):
+        self.git("clone", "--depth=1", f"file://{self.root}", "build-clone")
+        done = self.call("build-clone/scripts/list-tests.py", "--changed-files")
+        self.assertIn("src/http/log.c", done.stdout.splitlines())
+
     def test_named_areas(self):
         self.assertEqual(self.listed("--areas", "http", "cli"), {"http/log", "cli-sub"})
         self.assertEqual(self.listed("--areas"), USUAL - {"lint-source-rules", "lint-linters"})
@@ -220,6 +225,9 @@ class Selection(Project):
             ("assert is_sanitized(pid) or growth < limit", True),
             ("if not IS_SANITIZED: check()", True),
             ("@needs('preloading')", True),
+            ("if 'libasan' not in maps: check()", True),
+            ("if 'HEADWAY_FAILING_DISK' in os.environ: check()", True),
+            ("if 'LIBRARY_DIR' in os.environ: check()", True),
         ):
             self.write("tests/daemon/clock_case.py", text)
             listed = self.listed("--check-all")
@@ -343,7 +351,7 @@ class Running(Project):
             case "$*" in *-l) printf '/a\\n/b\\n/c\\n'; exit;; *-p*) echo "# $*";; *) echo ok 1 /a;; esac
             echo 'Bail out! assertion failed'; kill -ABRT $$"""
         ending = r"1 passed, 1 failed\n.* build/ring:/b@\d+\n$"
-        self.assertRegex(self.run_one(script, "--random"), ending)
+        self.assertRegex(self.run_one(script, "--explore=build/check-long/any"), ending)
         self.assertIn(
             f"# --seed=R02S{'000000ab' * 4} -p /b\n",
             self.call("scripts/run-tests.py", "build/ring:/b@171").stdout,
@@ -351,7 +359,7 @@ class Running(Project):
         newer = script.replace(
             "echo 'Bail out!", "echo 'not ok /b - assertion failed'; echo 'Bail out!"
         )
-        self.assertRegex(self.run_one(newer, "--random"), ending)
+        self.assertRegex(self.run_one(newer, "--explore=build/check-long/any"), ending)
 
     def test_only_the_long_check_has_random_seeds(self):
         note = f'echo "$HEADWAY_SEED $PYTHONHASHSEED $MALLOC_PERTURB_ $*" >> ../runs; {PASSING}'
@@ -500,8 +508,8 @@ class Resuming(Project):
         self.write(self.script_of("http/log-long"), f"echo log >> ../runs; {SECOND_FAILS}")
         self.assertEqual(self.check(status=1), ["cluster", "log"])
 
-    def check(self, status):
-        self.done = self.call("scripts/check-long.sh", "cluster", "daemon")
+    def check(self, status, **env):
+        self.done = self.call("scripts/check-long.sh", "cluster", "daemon", **env)
         self.assertEqual(self.done.returncode, status, self.done.stdout + self.done.stderr)
         return self.take_runs()
 
@@ -524,6 +532,23 @@ class Resuming(Project):
             with open(self.root / path, "a") as file:
                 file.write("\n# edited\n")
             self.assertEqual(self.check(status=1), ["cluster", "log"], path)
+
+    def test_a_result_does_not_stand_for_a_soak_test(self):
+        self.assertEqual(self.check(status=1, HEADWAY_SOAK="1"), ["cluster", "log"])
+
+    def test_a_failed_program_keeps_its_seed(self):
+        repeat = self.done.stdout.splitlines()[-1]
+        self.assertRegex(repeat, r"@\d+$")
+        self.check(status=1)
+        self.assertEqual(self.done.stdout.splitlines()[-1], repeat)
+
+    def test_a_program_runs_again_after_a_skip_or_a_record_that_was_cut_short(self):
+        os.truncate(self.root / "build/check-long/cluster", 20)
+        self.assertEqual(self.check(status=1), ["cluster", "log"])
+        skipping = "echo cluster >> ../runs; echo 1..1; echo 'ok 1 a # SKIP not root'"
+        self.write(self.script_of("cluster-long"), skipping)
+        for _ in range(2):
+            self.assertEqual(self.check(status=1), ["cluster", "log"])
 
     def test_without_a_repository_nothing_is_left_out(self):
         self.call("scripts/check-long.sh", "cluster", GIT_DIR="missing")
@@ -548,6 +573,9 @@ unittest_tap.main()
 
     def setUp(self):
         self.write(self.script_of("daemon-sizes"), self.SCRIPT)
+        self.write("tests/base/test-ids.c", "int main () { return 1; }")
+        with open(self.root / "meson.build", "a") as file:
+            file.write("\ntest('ids', executable('test-base-ids', 'tests/base/test-ids.c'))\n")
         self.commit()
         self.addCleanup(self.git, "reset", "--hard", "HEAD^")
 
@@ -579,6 +607,16 @@ unittest_tap.main()
         case = 'def test_new(self): assert os.environ["HEADWAY_SEED"] != "2"'
         self.stress(("# more", case), status=1)
         self.assertRegex(self.done.stdout, r"\n1 passed, 1 failed\n.*/daemon-sizes:A.test_new@2\n$")
+
+    def test_a_script_that_cannot_be_loaded_fails_the_command(self):
+        self.write(self.script_of("daemon-clock"), "import missing\ndef test_new(): pass")
+        self.stress(("# more", "def test_new(self): pass"), status=1)
+        self.assertIn("cannot list the cases of build-test/daemon-clock", self.done.stderr)
+
+    def test_a_compiled_program_runs_whole(self):
+        self.write("tests/base/test-ids.c", "int main () { return 0; }")
+        self.done = self.call("scripts/stress.py", "--runs=2")
+        self.assertRegex(self.done.stdout, r"(?s)build-test/ids@2 .*\n2 passed, 0 failed\n$")
 
     def test_a_change_without_a_case_is_no_success(self):
         self.assertEqual(self.stress(("# more", "# a comment"), status=1), [])
