@@ -70,8 +70,53 @@ class Visitor:
         self.page.run(f"document.execCommand('insertText', false, {json.dumps(text)})")
         self.page.press(*keys)
 
+    def fill(self, text):
+        """Replaces the text of the field. Without the event, a new login would remove that text."""
+        self.page.run(
+            f"""{{ const field = document.forms[0].question;
+            field.value = {json.dumps(text)};
+            field.dispatchEvent(new Event('input', {{bubbles: true}})); }}"""
+        )
+
     def field(self):
         return self.page.run("document.forms[0].question.value")
+
+    def assert_unsent(self, *questions):
+        self.page.wait_text("#unsent span", f"^{' '.join(questions)}$")
+
+    def press_unsent(self, name):
+        """Presses a button of the first question that has failed."""
+        self.page.hover(f"#unsent [name={name}]")
+        # The event of a scroll comes with the next frame.
+        self.page.run("new Promise(requestAnimationFrame)")
+        self.page.wait_text("#unsent:not([aria-busy])", "Dismiss")
+        self.page.click(f"#unsent [name={name}]")
+
+    def check_that_a_new_login_removes_unsent_text(self):
+        self.tamper("ask", FAIL)
+        self.type("my secret", "Enter")
+        self.type("my draft")
+        self.page.wait_text("#notice", "may not have arrived")
+        self.page.command("Network.clearBrowserCookies")
+        self.page.run("dispatchEvent(new Event('focus'))")
+        self.wait_words("#unsent, #notice", "^$")
+        self.assertEqual(self.field(), "")
+
+    def lose_response_and_application(self, question):
+        """The job of `question` ends while the application is down. Its page does not know it."""
+        self.shell("headway group pause questions writers")
+        self.page.run(
+            """{ const original = fetch;
+            window.fetch = (url, options) =>
+                url === '/api/list' && !window.isBack ? Promise.reject() : original(url, options);
+            }"""
+        )
+        self.tamper("ask", LOSE_RESPONSE)
+        self.type(question, "Enter")
+        self.page.wait_text("#notice", "may not have arrived")
+        self.app.kill()
+        self.page.run("window.isBack = true")
+        self.shell("headway group resume questions writers; headway wait questions")
 
     def list_jobs(self):
         """Returns the questions that have reached the queue."""
@@ -104,7 +149,7 @@ class PageCase(Visitor, ChatCase):
 
     def submit(self, question):
         self.page.wait_text("form button:enabled", "Ask")
-        self.page.run(f"document.forms[0].question.value = {json.dumps(question)}")
+        self.fill(question)
         self.page.click("form button")
 
     def wait_requests_settled(self):

@@ -3,6 +3,7 @@
 """The page of the chat does what its user meant, and says what is happening, with each back end."""
 import json
 import signal
+import time
 
 import chromium
 import harness
@@ -110,6 +111,8 @@ class Scenarios:
             self.press_stop()
             self.page.wait_text("#notice", "may still be running")
             self.start_app()
+            self.wait_words("[role=alert]", "^Stop was not confirmed[^.]*. Press Stop again.$")
+            self.assert_shows("Writing", 10)
             retry()
             self.assert_shows("Stopped", 10)
             self.page.wait_text("#notice", "^$")
@@ -126,7 +129,7 @@ class Scenarios:
         self.use_up_buses()
         self.submit("Kept")
         self.page.wait_text("#notice", "^The chat has no room")
-        self.assert_field("Kept")
+        self.assert_unsent("Kept")
         self.page.load(self.url)
         self.page.wait_text("#error", "The chat has no room")
         self.assertEqual(self.page.text("#outage"), "")
@@ -138,7 +141,7 @@ class Scenarios:
         self.page.wait_text("#notice", "^The chat has no room")
         self.shell("headway close answers.1")
         self.wait_words("[role=alert]", "^$")
-        self.page.press("Enter")
+        self.press_unsent("again")
         self.assert_shows("Done", 1)
 
     def test_a_refusal_goes_when_its_cause_has_gone(self):
@@ -146,11 +149,11 @@ class Scenarios:
         self.shell("headway group pause questions writers")
         self.submit("123456")
         self.page.wait_text("#notice", "too long")
-        self.type("1")
+        self.press_unsent("dismiss")
         self.assertEqual(self.page.text("#notice"), "")
         for _ in range(10):
             self.call("ask", "1")
-        self.page.press("Enter")
+        self.type("1", "Enter")
         self.page.wait_text("#notice", "^You have 10 unanswered questions")
         self.type("2")
         self.assertIn("10 unanswered", self.page.text("#notice"))
@@ -186,7 +189,7 @@ class Scenarios:
         self.page.wait_text("#notice", "may not have arrived")
         self.type("een", "Enter")
         self.assert_states("Done")
-        self.page.wait_text("#unsent", "1 red$")
+        self.assert_unsent("1 red")
         self.type("1 red", "Enter")
         self.assert_states("Done", "Done")
         self.assertEqual(self.page.text("#unsent"), "")
@@ -196,6 +199,40 @@ class Scenarios:
         self.type("4 pink", "Enter")
         self.assert_states("Done", "Done", "Done")
         self.assertEqual(self.list_jobs(), ["2 green", "1 red", "4 pink"])
+
+    def test_a_failed_question_stays_until_it_is_asked_again_or_dismissed(self):
+        self.start_chat()
+        self.assert_field("")
+        self.app.kill()
+        questions = "1 red", "2 green", "3 blue"
+        for question in questions:
+            self.type(question, "Enter")
+            self.page.wait_text("#notice", "may not have arrived")
+        self.assert_unsent(*questions)
+        self.start_app()
+        self.type("4 dra")
+        self.press_unsent("again")
+        self.assert_states("Done")
+        self.page.wait_text("#unsent:not([aria-busy])", "Dismiss")
+        # The second click of a double click meets the next row.
+        self.page.run("for (const _ of [1, 2]) document.querySelector('[name=dismiss]').click()")
+        self.assert_unsent("3 blue")
+        self.assert_field("4 dra")
+        self.assertEqual(self.list_jobs(), ["1 red"])
+
+    def test_a_new_login_removes_unsent_text(self):
+        self.start_chat()
+        self.assert_field("")
+        self.check_that_a_new_login_removes_unsent_text()
+
+    def test_a_question_is_asked_once_although_the_application_has_forgotten_it(self):
+        self.start_chat()
+        self.assert_field("")
+        self.lose_response_and_application("1")
+        self.start_app()
+        self.type("1", "Enter")
+        self.page.wait_text("#notice", "already arrived")
+        self.assertEqual(self.list_jobs(), ["1"])
 
     def test_a_question_whose_response_is_lost_is_asked_once(self):
         self.start_chat()
@@ -207,12 +244,12 @@ class Scenarios:
         self.type("1", "Enter")
         self.page.wait_text("#notice", "may not have arrived")
         self.tamper("ask", LOSE_RESPONSE)
-        self.page.press("Enter")
+        self.press_unsent("again")
         self.page.wait_text("#notice", "may not have arrived")
         harness.wait_for(lambda: self.page.run("'proceed' in window"), "the call for the list")
         self.page.run("proceed()")
         self.assert_states("Done")
-        self.assert_field("")
+        self.assert_unsent()
         self.assertEqual(self.page.text("#notice"), "")
         self.type("1", "Enter")
         self.assert_states("Done", "Done")
@@ -285,23 +322,25 @@ class Scenarios:
         self.start_chat()
         self.worker.kill()
         self.assert_field("")
+        self.page.run("document.querySelector('#unsent').hidden = true")  # saves its layout
         # nginx refuses the second of these.
         for size, reason in (100_001, "too long.* 100000 characters"), (1_100_000, r"too long\.$"):
             self.page.run("document.forms[0].question.style.display = 'none'")  # saves its layout
             self.submit("x" * size)
             self.page.wait_text("#notice", reason)
-            self.assertEqual(self.page.run("document.forms[0].question.value.length"), size)
-        self.page.run("document.forms[0].reset(); document.forms[0].question.style.display = ''")
+            kept = "document.querySelector('#unsent p:last-child span').textContent.length"
+            self.assertEqual(self.page.run(kept), size)
+        self.page.load(self.url)
         for _ in range(10):
             self.call("ask", "1")
         self.submit("The eleventh")
         self.page.wait_text("#notice", "^You have 10 unanswered questions")
-        self.assert_field("The eleventh")
+        self.assert_unsent("The eleventh")
         self.assert_states(*["Waiting"] * 10)
         self.press_stop()
         self.assert_states(*["Waiting"] * 9, "Stopped")
         self.assertEqual(self.page.text("#notice"), "")
-        self.page.press("Enter")
+        self.press_unsent("again")
         self.page.wait_text("article:last-child h3", "^The eleventh$")
         self.assert_field("")
         self.assertEqual(self.page.text("[role=alert]").strip(), "")
@@ -353,7 +392,7 @@ class Scenarios:
         self.page.wait_text("#outage", "unreachable")
         self.submit("Kept")
         self.page.wait_text("#notice", "may not have arrived")
-        self.assert_field("Kept")
+        self.assert_unsent("Kept")
         self.start_app()
         self.page.wait_text("#outage", "^$")
         self.press_stop()
@@ -424,7 +463,7 @@ class Scenarios:
         self.page.wait_text("h3", f"^({start}… ){{3}}{start}x 1$")
 
     def test_a_full_queue_is_a_refusal_and_no_outage(self):
-        self.start_chat()
+        self.start_chat({"RETRY_MS = 2000": "RETRY_MS = 100"})
         self.worker.kill()
         self.page.wait_text("form button", "Ask")
         self.shell("headway set questions --keep-bytes=1048576")
@@ -435,10 +474,15 @@ class Scenarios:
             filler = f"""printf '{{"topic": "t{size}-%d", "data": "%{size}s"}}' $n"""
             self.shell(f"n=0; while n=$((n + 1)); {filler} | {curl}; do :; done")
         self.submit("Kept")
-        self.page.wait_text(
-            "[role=alert]", r"^\s*Too many questions are waiting. Try again later.$"
-        )
-        self.assert_field("Kept")
+        self.wait_words("[role=alert]", "^Too many questions were waiting when you asked[^.]*.$")
+        self.assert_unsent("Kept")
+        n_checks = len(self.page.requests("/api/watch"))
+        time.sleep(1)  # ten periods of the page, of which one may have a check that was due
+        self.assertLessEqual(len(self.page.requests("/api/watch")), n_checks + 1)
+        self.shell("headway cancel questions --all")
+        self.press_unsent("again")
+        self.assert_states("Waiting")
+        self.wait_words("[role=alert], #unsent", "^$")
 
 
 @long

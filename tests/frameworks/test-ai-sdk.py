@@ -55,7 +55,7 @@ class AiChatCase(Visitor, FrameworkCase):
 
     def ask(self, count):
         self.page.wait_text("button:enabled", "Ask")
-        self.page.run(f"document.forms[0].question.value = 'Q{count}'")
+        self.fill(f"Q{count}")
         self.page.click("form button:last-child")
 
     def ask_and_hold(self):
@@ -67,7 +67,7 @@ class AiChatCase(Visitor, FrameworkCase):
         os.unlink(f"{self.folder}/hold")
 
     def assert_shows(self, pattern):
-        self.wait_words("p, button:enabled", f"^{pattern}$")
+        self.wait_words(":is(p, button:enabled):not(#unsent *)", f"^{pattern}$")
 
     def press_stop(self):
         self.page.click("button")
@@ -124,7 +124,7 @@ class ChatTest(AiChatCase):
         harness.wait_for(lambda: self.shell(log).count("job_failed") == 2, "both reports")
         self.assertNotIn("secret", self.shell(log))
         self.ask(2)
-        self.assert_shows(".*Q2 1 2 Ask")
+        self.assert_survives_reload("(Q9[89][ 123]* The answer failed ){2}Q2 1 2 Ask")
 
     def test_an_answer_that_fails_while_its_worker_stops_does_not_start_again(self):
         self.write("hold", "")
@@ -159,6 +159,19 @@ class ChatTest(AiChatCase):
         self.ask_and_hold()
         self.worker.kill()
         self.assert_shows("Q5 1 2 3 The answer was interrupted.* may have run. Ask")
+        self.start(*self.worker_command)
+        self.ask(2)
+        self.assert_survives_reload("Q5 1 2 3 The answer was interrupted.* run. Q2 1 2 Ask")
+
+    def test_a_stop_that_fails_in_an_outage_can_be_repeated(self):
+        self.ask_and_hold()
+        self.app.kill()
+        self.press_stop()
+        self.page.wait_text("#notice", "may still be running")
+        self.serve(self.app_port, *self.app_command)
+        self.assert_shows("Q5 1 2 3 Stop Stop was not confirmed[^.]*. Press Stop again.")
+        self.press_stop()
+        self.assert_shows("Q5 1 2 3 Stopped Ask")
 
     def test_an_answer_can_be_stopped_after_a_restart_of_the_application(self):
         self.ask_and_hold()
@@ -188,7 +201,7 @@ class ChatTest(AiChatCase):
         self.assert_shows("Q2 1 2 Ask")
         self.ask("x" * 100_000)
         self.assert_shows("Q2 1 2 Ask The text is too long. The limit is 100000 characters.")
-        self.assertEqual(self.page.run("document.forms[0].question.value.length"), 100_001)
+        self.assertEqual(len(self.page.text("#unsent span")), 100_001)
         self.page.click("[value='New conversation']")
         self.assert_shows("Ask")
         self.ask(3)
@@ -209,7 +222,7 @@ class ChatTest(AiChatCase):
         self.assert_shows("Stop Ask You have 10 unanswered.*")
         self.press_stop()
         self.assert_shows("Ask")
-        self.assertEqual(self.field(), "Q1")
+        self.assert_unsent("Q1")
 
     def test_all_tabs_show_one_conversation(self):
         self.assert_shows("Ask")
@@ -250,7 +263,7 @@ class ChatTest(AiChatCase):
         self.switch_to(first)
         self.page.run("proceed()")
         self.assert_shows("Q2 1 2 Ask The conversation has changed.*")
-        self.page.press("Enter")
+        self.press_unsent("again")
         self.assert_shows("Q2 1 2 Q1 1 Ask")
         self.assertEqual(self.list_conversations(), [["Q2"], ["Q2", "Q1"]])
 
@@ -261,7 +274,8 @@ class ChatTest(AiChatCase):
         self.ask(2)
         # The page may notice the new login before it sends the question.
         self.assert_shows("(Ask The conversation has changed.*|Q2 1 2 Ask)")
-        self.page.press("Enter")
+        if self.page.text("#unsent"):
+            self.press_unsent("again")
         self.assert_shows("Q2 1 2 Ask")
         self.assertEqual(self.list_conversations(), [["Q1"], ["Q2"]])
 
@@ -272,11 +286,44 @@ class ChatTest(AiChatCase):
         for _ in range(2):
             self.ask(2)
             self.assert_shows("Q1 1 Ask .*may not have arrived.")
-            self.assertEqual(self.field(), "Q2")
+            self.assert_unsent("Q2")
         self.serve(self.app_port, *self.app_command)
-        self.page.press("Enter")
+        self.press_unsent("again")
         self.assert_shows("Q1 1 Q2 1 2 Ask")
         self.assertEqual(self.list_conversations(), [["Q1"], ["Q1", "Q2"]])
+
+    def test_a_failed_question_stays_until_it_is_asked_again_or_dismissed(self):
+        self.assert_shows("Ask")
+        self.app.kill()
+        for question in "1 red", "2 green":
+            self.type(question, "Enter")
+            self.assert_shows("Ask .*may not have arrived.")
+        self.assert_unsent("1 red", "2 green")
+        self.serve(self.app_port, *self.app_command)
+        self.ask_and_hold()
+        self.press_unsent("again")  # like Ask, it does nothing during an answer
+        self.assert_unsent("1 red", "2 green")
+        self.release()
+        self.assert_shows("Q5 1 2 3 4 5 Ask")
+        self.press_unsent("again")
+        self.assert_shows("Q5 1 2 3 4 5 1 red 1 Ask")
+        self.press_unsent("dismiss")
+        self.assert_unsent()
+        self.assertEqual(self.list_conversations(), [["Q5"], ["Q5", "1 red"]])
+
+    def test_a_new_login_removes_unsent_text(self):
+        self.assert_shows("Ask")
+        self.check_that_a_new_login_removes_unsent_text()
+
+    def test_a_question_is_asked_once_although_the_application_has_forgotten_it(self):
+        self.assert_shows("Ask")
+        self.lose_response_and_application("Q1")
+        self.serve(self.app_port, *self.app_command)
+        self.ask(1)
+        self.assert_shows("Ask That question has already arrived.*")
+        self.ask(2)
+        self.assert_shows("Q2 1 2 Ask")
+        self.assertEqual(self.list_conversations(), [["Q1"], ["Q2"]])
 
     def test_a_lost_response_or_ticket_hides_no_answer(self):
         self.ask(1)
@@ -287,7 +334,7 @@ class ChatTest(AiChatCase):
             self.wait_readers(self.bus(), 1)
             self.tamper(name, hook)
             self.ask_and_hold()
-            self.assertEqual(self.field(), "")
+            self.assert_unsent()
             self.release()
             self.assert_shows(".*Q5 1 2 3 4 5 Ask")
         self.assertEqual(self.list_conversations()[1:], [["Q1", "Q5"], ["Q1", "Q5", "Q5"]])

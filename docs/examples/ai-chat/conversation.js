@@ -6,6 +6,7 @@ import { confirmArrival } from './public/question.js';
 import { bus, followUser, readEvents, restart } from './public/stream.js';
 import { Transport } from './transport.js';
 
+const DOUBT = 'Stop was not confirmed, so the answer may still be running. Press Stop again.';
 const transport = new Transport();
 export const chat = new Chat({ transport, onFinish: restart });
 
@@ -17,7 +18,7 @@ const isDismissed = (answer) => localStorage.getItem(answer.bus) === answer.topi
 export async function ask(text, id) {
   await chat.sendMessage({ id, role: 'user', parts: [{ type: 'text', text }] });
   await transport.request.catch((error) => {
-    // The question returns to the field, so it must not also be sent with the next one.
+    // The user can ask the question again, so it must not also be sent with the next one.
     chat.messages = chat.messages.filter((message) => message.id !== id);
     chat.clearError();
     throw error;
@@ -27,9 +28,10 @@ export async function ask(text, id) {
 export async function stop() {
   notify('');
   await transport.request?.catch(() => {});
-  if (!transport.answer?.isRunning) return;
-  await call('stop', transport.answer.id).catch((error) => {
-    notify(`The answer may still be running. ${error.message}`, 'stop');
+  const { answer } = transport;
+  if (!answer?.isRunning) return;
+  await call('stop', answer.id).catch(() => {
+    if (answer.isRunning) notify(DOUBT, 'stop');
   });
 }
 

@@ -19,6 +19,7 @@ function Message({ role, parts, metadata }) {
     <>
       <p className={role}>{parts.map((part) => part.type === 'text' && part.text)}</p>
       {metadata?.isStopped && <p className="mark">Stopped</p>}
+      {metadata?.errorText && <p role="alert">{metadata.errorText}</p>}
     </>
   );
 }
@@ -26,6 +27,7 @@ function Message({ role, parts, metadata }) {
 function Page() {
   const { messages, status, error } = useChat({ chat });
   const isBusy = isAnswering({ status });
+  const isErrorShown = Boolean(messages.at(-1)?.metadata?.errorText);
   function submit(event) {
     event.preventDefault();
     submitQuestion(ask);
@@ -37,7 +39,7 @@ function Page() {
           {messages.map((message) => (
             <Message key={message.id} {...message} />
           ))}
-          <p role="alert">{error?.message}</p>
+          <p role="alert">{!isErrorShown && error?.message}</p>
         </div>
       </main>
       <form onSubmit={submit} onClick={(event) => event.currentTarget.question.focus()}>
@@ -52,7 +54,9 @@ function Page() {
           required
           autoFocus
         />
-        <button disabled={isBusy}>Ask</button>
+        <button name="ask" disabled={isBusy}>
+          Ask
+        </button>
       </form>
     </>
   );

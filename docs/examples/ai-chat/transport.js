@@ -36,7 +36,10 @@ function readAnswer(answer, abortSignal) {
   async function execute({ writer }) {
     const errorText = await copyChunks(answer, writer, abortSignal);
     if (errorText !== LOST) answer.isRunning = false;
-    if (errorText) writer.write({ type: 'error', errorText });
+    if (!errorText) return;
+    // useChat forgets its error at the next question, after which the answer would look complete.
+    writer.write({ type: 'message-metadata', messageMetadata: { errorText } });
+    writer.write({ type: 'error', errorText });
   }
   return createUIMessageStream({ execute });
 }

@@ -7,7 +7,16 @@ const outage = document.querySelector('#outage');
 let pendingCalls = 0;
 let noticeCause;
 
+/** The id of the user. When it changes, the window gets the event `newlogin`. */
+export let user;
+
 export const pause = (ms = RETRY_MS) => new Promise((resolve) => setTimeout(resolve, ms));
+
+function noteUser(response) {
+  const previous = user;
+  user = response?.headers.get('Chat-User') ?? user;
+  if (previous && user !== previous) window.dispatchEvent(new Event('newlogin'));
+}
 
 /** An error has the `status` of a refusal, or `isOutage` if the call may have taken effect. */
 export async function call(name, body, headers) {
@@ -18,6 +27,7 @@ export async function call(name, body, headers) {
   const result = await response?.json().catch(() => {});
   pendingCalls--;
   clearTimeout(timer);
+  noteUser(response);
   const isOutage = !response || response.status >= 500 || (response.ok && result === undefined);
   outage.hidden = !isOutage;
   if (isOutage) throw Object.assign(new Error('The server did not answer.'), { isOutage });
@@ -36,13 +46,13 @@ export async function watchServer(isWaiting, check) {
     isDue ||= requests.getEntries().some(({ name }) => name.includes('/bus/'));
   }).observe({ type: 'resource' });
   // The user may have logged in as somebody else in another window.
-  window.addEventListener('focus', () => (isDue = true));
+  for (const type of ['focus', 'newlogin']) window.addEventListener(type, () => (isDue = true));
   for (;;) {
     await pause();
     if (document.hidden || pendingCalls > 0) continue;
-    if (!isDue && !isWaiting() && outage.hidden && noticeCause !== 'limit') continue;
+    if (!isDue && !isWaiting() && outage.hidden) continue;
     isDue = false;
-    await check().catch(() => {});
+    await check().catch(() => (isDue = true));
   }
 }
 

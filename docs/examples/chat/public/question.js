@@ -1,60 +1,86 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
-// Takes each question out of the field, and gives it back to the user if it was not accepted.
-import { notify, withdrawNotice } from './api.js';
+// Takes each question out of the field. One that fails gets a row above the field.
+import { notify, user, withdrawNotice } from './api.js';
+import { guardClicks } from './clicks.js';
 
 const DOUBT = 'Your question may not have arrived.';
-const unsent = new Map(); // by text: the key, and the row if the field was in use
+const list = document.querySelector('#unsent');
+const ignoreClicksBriefly = guardClicks(list);
+const unsent = new Map(); // by key: the question and its row
 const arrivedKeys = new Set();
 let latestSend = Promise.resolve();
+let latestFailedKey;
+let isTyping = false; // whether the user has typed since coming to this window
 
 const findField = () => document.querySelector('[name=question]');
 
-function forget(question) {
-  unsent.get(question)?.row?.remove();
-  unsent.delete(question);
+function forget(key) {
+  if (!unsent.has(key)) return;
+  unsent.get(key).row.remove();
+  unsent.delete(key);
+  ignoreClicksBriefly();
+  withdrawNotice(key);
+  if (key === latestFailedKey) withdrawNotice('limit');
 }
 
-function giveBack(question, key, error) {
-  const field = findField();
-  let row;
-  if (field.value === '') {
-    field.value = question;
-    field.select(); // so that the next question replaces it
-  } else {
-    row = document.createElement('p');
-    row.textContent = `To ask again: ${question}`;
-    document.querySelector('#unsent').append(row);
+function addRow(send, question, key) {
+  const row = document.querySelector('#failed').content.firstElementChild.cloneNode(true);
+  row.querySelector('span').textContent = question;
+  for (const button of row.querySelectorAll('button')) {
+    button.onclick = () => {
+      findField().focus();
+      if (list.hasAttribute('aria-busy')) return;
+      if (button.name === 'dismiss') forget(key);
+      else if (!findField().form.ask.disabled) enqueue(send, question, key);
+    };
   }
-  forget(question);
-  unsent.set(question, { key, row });
-  const cause = { 413: 'length', 429: 'limit' }[error.status] ?? key;
-  notify(error.isOutage ? DOUBT : error.message, cause);
+  unsent.set(key, { question, row });
+  list.append(row);
+  row.scrollIntoView({ block: 'nearest' });
+  ignoreClicksBriefly();
+}
+
+async function trySending(send, question, key) {
+  const sender = user;
+  try {
+    await send(question, key);
+  } catch (error) {
+    if (arrivedKeys.has(key)) return;
+    if (error.isOutage && sender !== user) return; // the question is that of the previous login
+    addRow(send, question, key);
+    latestFailedKey = key;
+    notify(error.isOutage ? DOUBT : error.message, error.status === 429 ? 'limit' : key);
+  }
+}
+
+function enqueue(send, question, key) {
+  forget(key);
+  notify('');
+  // Requests that are sent together can overtake each other.
+  latestSend = latestSend.then(() => trySending(send, question, key));
+  document.querySelector('main').scrollTop = 0; // the end of a reversed column
 }
 
 /** Calls `send(question, key)`. A question that is repeated after a failure keeps its key. */
 export function submitQuestion(send) {
-  const field = findField();
-  const question = field.value;
-  const key = unsent.get(question)?.key ?? crypto.getRandomValues(new Uint32Array(4)).join('-');
-  forget(question);
-  field.value = '';
-  notify('');
-  // Requests that are sent together can overtake each other.
-  latestSend = latestSend
-    .then(() => send(question, key))
-    .catch((error) => arrivedKeys.has(key) || giveBack(question, key, error));
-  document.querySelector('main').scrollTop = 0; // the end of a reversed column
+  const question = findField().value;
+  const failedKey = [...unsent.keys()].find((key) => unsent.get(key).question === question);
+  findField().value = '';
+  enqueue(send, question, failedKey ?? crypto.getRandomValues(new Uint32Array(4)).join('-'));
 }
 
 /** A question can arrive although its response was lost. The user need not repeat it then. */
 export function confirmArrival(key) {
   arrivedKeys.add(key);
-  for (const [question, each] of unsent) {
-    if (each.key !== key) continue;
-    if (findField().value === question) findField().value = '';
-    forget(question);
-    withdrawNotice(key);
-  }
+  forget(key);
 }
 
-document.addEventListener('input', () => withdrawNotice('length'));
+document.addEventListener('input', () => (isTyping = true));
+for (const type of ['focus', 'blur']) window.addEventListener(type, () => (isTyping = false));
+
+window.addEventListener('newlogin', () => {
+  for (const key of unsent.keys()) forget(key);
+  notify('');
+  // The page notices a login with a delay, in which the new user may have begun a question.
+  if (!isTyping) findField()?.form.reset();
+});

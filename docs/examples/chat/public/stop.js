@@ -3,7 +3,7 @@
 import { call, notify, withdrawNotice } from './api.js';
 import { guardClicks } from './clicks.js';
 
-const DOUBT = 'The answer may still be running.';
+const DOUBT = 'Stop was not confirmed, so the answer may still be running. Press Stop again.';
 const list = document.querySelector('#stops');
 const ignoreClicksBriefly = guardClicks(list);
 let isPointedAt = false;
@@ -36,8 +36,8 @@ export function addStopButton(id, question) {
   button.onclick = () => {
     if (list.hasAttribute('aria-busy')) return;
     notify('');
-    call('stop', id).then(end, (error) => {
-      if (!button.disabled) notify(`${DOUBT} ${error.message}`, row);
+    call('stop', id).then(end, () => {
+      if (!button.disabled) notify(DOUBT, row);
     });
   };
   list.append(row);
