@@ -52,7 +52,7 @@ import {
   write,
 } from './page.js'
 import {clearRows, isHeld, placeRows} from './rows.js'
-import {RUN_GROUP, addRefusals, drawSchedule, loadSchedule, openEvent} from './schedule.js'
+import {RUN_GROUP, drawSchedule, loadSchedule, openEvent} from './schedule.js'
 
 const PAGE_JOBS = 50
 const TREND_ROUNDS = 120
@@ -129,14 +129,14 @@ function showCard(reports) {
   $('trouble').hidden = !worst
   $('trouble').dataset.tone = !worst ? 'good' : countTrouble(worst) ? 'bad' : 'warn'
   $('trouble').onclick = () =>
-    preferBus(worst, {view: 'jobs', state: worst.refused && !failed ? 'scheduled' : ''})
+    preferBus(worst, {view: 'jobs', state: worst.scheduledRefused && !failed ? 'scheduled' : ''})
   write(name, worst?.bus ?? '')
   write(
     detail,
     join(
       worst?.trouble && stateOfStore(worst)[0],
       failed && t('% failed', failed),
-      worst?.refused && t('refused scheduled events: %', worst.refused),
+      worst?.scheduledRefused && t('refused scheduled events: %', worst.scheduledRefused),
       withoutWorker && t('% waiting with no worker', withoutWorker),
       lost && t('% lost', lost),
       retrying && t('% retrying', retrying),
@@ -430,12 +430,14 @@ async function refreshRows(counts) {
           groups.map(group => group.name),
           RETRIABLE.includes(shown.state) && Math.floor(performance.now() / RELOAD_MS),
         ])
-  if (shown.isLoading || shown.key === key) return
+  if (shown.isLoading || shown.isForbidden || shown.key === key) return
   Object.assign(shown, {isLoading: true, key})
   try {
     await loadRows(shown)
   } catch (error) {
     shown.key = null
+    // headwayd would report each repetition as a matter of security.
+    shown.isForbidden = error.code === 'not_authorized'
     // An error without a code is an outage, during which the last rows are still of use.
     if (shown === view && error.code) clearLists()
     if (shown === view) write($('no-jobs'), explain(error))
@@ -510,7 +512,7 @@ function showJobs() {
   for (const tab of tabs) {
     write(tab.lastChild, number(counts[tab.value]))
     tab.dataset.tone = counts[tab.value] ? (STATES[tab.value]?.[1] ?? 'good') : ''
-    if (tab.value === 'scheduled' && report.refused) tab.dataset.tone = 'bad'
+    if (tab.value === 'scheduled' && report.scheduledRefused) tab.dataset.tone = 'bad'
     tab.setAttribute('aria-pressed', tab.value === state)
     tab.hidden = !report.jobs && tab.value !== 'scheduled'
   }
@@ -637,7 +639,6 @@ $('find-job').onsubmit = submission => {
 }
 
 updates.addEventListener('round', ({detail: reports}) => {
-  addRefusals(reports)
   showCard(reports)
   extendTrends(reports)
 })

@@ -24,8 +24,6 @@ import {placeRows} from './rows.js'
 const PAGE_ENTRIES = 50
 const PAGE_REQUESTS = 20
 const SCAN_EVENTS = 1000
-const REFUSED_EVENTS = 1000 // at most, that are counted on one bus
-const RECOUNT_MS = 5000
 const CELL_CHARACTERS = 400
 const QUESTION_CHARACTERS = 120
 export const RUN_GROUP = 'headway-run' // of the queues of `headway run`
@@ -153,34 +151,6 @@ export async function loadSchedule(view, fetchPostponed) {
     next: pages.map(page => (page.more ? page.next : END)).join(' '),
     more: pages.some(page => page.more),
   }
-}
-
-let refusals = new Map() // of each bus with scheduled events: the last count, its time and its total
-let isCounting = false
-
-async function countRefused({bus, scheduled}) {
-  const known = Object.assign(refusals.get(bus), {time: performance.now(), scheduled})
-  isCounting = true
-  const query = {state: 'refused', limit: REFUSED_EVENTS}
-  const text = await request(`${busPath(bus)}/scheduled`, query).catch(() => null)
-  isCounting = false
-  if (text) known.count = JSON.parse(text).events.length
-}
-
-// Gives each report the member `refused`. A refusal changes no number in the reports, so the buses
-// with scheduled events take turns to be asked, one in each round.
-export function addRefusals(reports) {
-  const some = reports.filter(report => report.scheduled)
-  refusals = new Map(some.map(({bus}) => [bus, refusals.get(bus) ?? {count: 0, time: -RECOUNT_MS}]))
-  for (const report of some)
-    report.refused = Math.min(refusals.get(report.bus).count, report.scheduled)
-  const isDue = ({bus, scheduled, refused}) =>
-    performance.now() - refusals.get(bus).time >= RECOUNT_MS ||
-    (refused > 0 && scheduled !== refusals.get(bus).scheduled)
-  const [next] = some
-    .filter(isDue)
-    .sort((a, b) => refusals.get(a.bus).time - refusals.get(b.bus).time)
-  if (next && !isCounting) countRefused(next)
 }
 
 // The number in a position stays the same when an event recurs.

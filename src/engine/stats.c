@@ -747,7 +747,7 @@ add_jobs (const HwStats *self, GString *json, HwBus *bus, const GArray *groups)
 }
 
 void
-hw_stats_report (HwStats *self, HwBus *bus, HwTally *tally, guint n_scheduled)
+hw_stats_report (HwStats *self, HwBus *bus, HwTally *tally, guint n_waiting, guint n_refused)
 {
   g_autoptr (GString) json = g_string_new ("{");
   g_autofree char *topic = create_topic (bus->log->name);
@@ -765,8 +765,10 @@ hw_stats_report (HwStats *self, HwBus *bus, HwTally *tally, guint n_scheduled)
   add_handlers (self, json, bus, &sums);
   if (groups != NULL)
     add_jobs (self, json, bus, groups);
-  if (n_scheduled > 0)
-    add_number (json, "scheduled", n_scheduled);
+  if (n_waiting + n_refused > 0)
+    add_number (json, "scheduled", n_waiting + n_refused);
+  if (n_refused > 0)
+    add_number (json, "scheduledRefused", n_refused);
   if (bus->log->store_state != HW_STORE_OK)
     add_text (json, "trouble", hw_store_state_names[bus->log->store_state]);
   else if (groups == NULL)

@@ -42,9 +42,9 @@ void hw_stats_free (HwStats *self);
 
 /* FALSE: too little time has passed to tell rates, and no round begins. */
 gboolean hw_stats_begin_round (HwStats *self, HwInstant now);
-/* Publishes the report about @bus, and lets @tally count anew. @n_scheduled: its scheduled events,
- * with the refused ones. */
-void hw_stats_report (HwStats *self, HwBus *bus, HwTally *tally, guint n_scheduled);
+/* Publishes the report about @bus, and lets @tally count anew. @n_waiting and @n_refused count
+ * its scheduled events in these two states. */
+void hw_stats_report (HwStats *self, HwBus *bus, HwTally *tally, guint n_waiting, guint n_refused);
 /* Has the next totals list @bus, which does not exist yet, with those who wait for it. */
 void hw_stats_note_awaited (HwStats *self, HwBus *bus);
 /* Has the next totals tell the longest backlog on D-Bus. @principal: (nullable). */

@@ -6,6 +6,7 @@ import json
 
 import chromium
 import harness
+from access_case import AccessCase
 from support import require
 
 test_jobs = importlib.import_module("test-page-jobs")
@@ -249,6 +250,7 @@ class TruthTest(RowsCase):
         self.open_page()
         self.page.wait_text("#trouble[data-tone=bad]", r"news\s+refused scheduled events: 1$")
         self.page.wait_text("#buses", r"(?s)1 scheduled.*1 refused")
+        self.assertEqual(self.page.requests("/scheduled"), [])
         self.page.click("#trouble")
         self.page.wait_text("#tabs [data-tone=bad]", "Scheduled 2")
         self.page.wait_text("#schedule-rows", r"(?s)refused\s+tea.*denied.*coffee")
@@ -342,6 +344,43 @@ class TruthTest(RowsCase):
             for id in ("trouble", "jobs")
         )
         self.assertTrue(0 < card < jobs, (card, jobs))
+
+
+class SubscriberTest(AccessCase):
+    """The page of a user of the system instance who may only subscribe."""
+
+    def setUp(self):
+        if RowsCase.is_firefox:
+            self.skipTest("only with Chromium")
+        super().setUp()
+        self.run_system("uid:1 subscribe *", "uid:1 subscribe headway")
+
+    def open_page(self):
+        browser = chromium.Chromium()
+        self.addCleanup(browser.tear_down)
+        self.page = browser.open(self.client_of(1).manager("OpenPage")[0])
+        self.addCleanup(self.page.close)
+        self.page.wait_text("#rows .id", "^#1$")
+
+    def list_refused_requests(self, bus):
+        """First waits for a round of reports, which is the first to have the new bus @bus."""
+        self.headway("create", bus)
+        self.page.wait_text("#buses", bus)
+        return self.page.run(
+            """performance.getEntriesByType("resource").filter(each => each.responseStatus === 403)
+            .map(each => new URL(each.name).pathname)"""
+        )
+
+    def test_scheduled_events_cause_no_refused_request(self):
+        self.headway("pub", "news", "door", "1")
+        self.headway("pub", "news", "tea", "1", "--in=1h")
+        self.open_page()
+        self.assertEqual(self.list_refused_requests("first"), [])
+        self.page.click("#to-jobs")
+        self.page.wait_text("#no-jobs", ".")
+        # The user has asked for the waiting and the refused events, which is not repeated.
+        self.list_refused_requests("second")
+        self.assertEqual(self.list_refused_requests("third"), ["/bus/news/scheduled"] * 2)
 
 
 if __name__ == "__main__":
