@@ -33,6 +33,7 @@ import {
   $,
   GERMAN,
   address,
+  beginsWithJobs,
   clone,
   countTrouble,
   dataOf,
@@ -106,9 +107,9 @@ const counterOf = state => (state === 'running' ? 'inFlight' : state)
 
 let report = null // of the chosen bus
 let groups = []
-let isRefused = false // the bus has groups, but the user may see none of them
+let hasGroups = false // whether `groups` are those of the chosen bus yet
 let trends = new Map() // the last rounds of each bus
-let hadTrouble = false // since the bus was chosen; the layout must not jump when the last dead letter is retried
+let firstView = null // of the chosen bus, for an address that names none; null: not decided yet
 let view = null // the selector and the position of the list on the screen
 let earlier = [] // the positions of the pages before it, as far as this tab has seen them
 
@@ -476,20 +477,23 @@ function countTabs(source) {
   return counts
 }
 
+// The view must not change by itself, so this waits for the groups, which the user may be unable to see.
+function chooseFirstView() {
+  if (!beginsWithJobs(report)) return 'events'
+  if (report.jobs.groups === 0) return 'jobs'
+  if (!hasGroups) return null
+  return groups.length > 0 ? 'jobs' : 'events'
+}
+
 function showJobs() {
-  const {view: wanted, state, group, topic, after} = address()
-  hadTrouble ||= countTrouble(report) > 0
-  // In a cluster, only the leader counts the scheduled events.
-  const isOffered = Boolean(
-    report.jobs || report.scheduled || report.storage === 'cluster' || view?.state === 'scheduled',
-  )
-  const isShown =
-    isOffered &&
-    Boolean(
-      wanted
-        ? wanted === 'jobs'
-        : !isRefused && (report.jobs?.queue || (report.jobs && hadTrouble)),
-    )
+  const {bus, view: wanted, state, group, topic, after} = address()
+  if (!report || report.bus !== bus) return
+  firstView ??= chooseFirstView()
+  // In a cluster, only the leader counts the scheduled events. A list stays when its last job goes.
+  const isOffered = Boolean(report.jobs || report.scheduled || report.storage === 'cluster' || view)
+  if (wanted === 'jobs' && !isOffered) return navigate({view: 'events'}, true)
+  const isShown = (wanted ?? firstView) === 'jobs'
+  $('board').classList.toggle('undecided', !wanted && !firstView)
   $('board').classList.toggle('jobs', isShown)
   $('to-jobs').hidden = !isOffered
   write($('to-jobs'), report.jobs ? t('Jobs') : t('Scheduled'))
@@ -506,7 +510,7 @@ function showJobs() {
       },
       true,
     )
-  turnTo({bus: report.bus, state, group, topic, after})
+  turnTo({bus, state, group, topic, after})
   write($('queue'), report.bus)
   $('job-id').hidden = $('group').hidden = $('trends').hidden = !report.jobs
   for (const tab of tabs) {
@@ -514,7 +518,7 @@ function showJobs() {
     tab.dataset.tone = counts[tab.value] ? (STATES[tab.value]?.[1] ?? 'good') : ''
     if (tab.value === 'scheduled' && report.scheduledRefused) tab.dataset.tone = 'bad'
     tab.setAttribute('aria-pressed', tab.value === state)
-    tab.hidden = !report.jobs && tab.value !== 'scheduled'
+    tab.hidden = !report.jobs && !['scheduled', state].includes(tab.value)
   }
   showTrends()
   rows().forEach(drawRow)
@@ -647,7 +651,7 @@ updates.addEventListener('change', ({detail}) => followChange(detail))
 
 updates.addEventListener('bus', ({detail}) => {
   if (detail.bus !== report?.bus) {
-    ;[hadTrouble, isRefused, view, groups] = [false, false, null, []]
+    ;[firstView, hasGroups, view, groups] = [null, false, null, []]
     $('confirm').close()
     $('scheduled').close()
     $('group').value = ''
@@ -656,13 +660,11 @@ updates.addEventListener('bus', ({detail}) => {
   showJobs()
 })
 
-updates.addEventListener('address', () => {
-  if (report && report.bus === address().bus) showJobs()
-})
+updates.addEventListener('address', showJobs)
 
 updates.addEventListener('groups', ({detail}) => {
   groups = detail
+  hasGroups = true
   showGroups()
-  isRefused = groups.length === 0 && report?.jobs?.groups > 0
-  if (report) showJobs()
+  showJobs()
 })

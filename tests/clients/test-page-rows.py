@@ -259,6 +259,35 @@ class TruthTest(RowsCase):
         self.page.wait_text("#outcome", "Removed from the schedule: 1")
         self.page.wait_text("#healthy", "No trouble with jobs")
 
+    def test_the_view_does_not_change_by_itself(self):
+        self.shell("headway create photos; headway group create photos thumbnails")
+        self.shell("headway group pause photos thumbnails")
+        self.add_photos(1, 1)
+        self.open_page()
+        self.wait_ids(1)
+        self.shell("headway group resume photos thumbnails")
+        self.fail_jobs(1)
+        self.page.wait_text("#trouble", "1 failed")
+        self.assertEqual(self.page.text("#jobs"), "")
+        self.page.load(self.page.run("location.href"))
+        self.wait_jobs(1)
+        self.call("photos/groups/thumbnails", "DELETE")
+        self.page.wait_text("#healthy", "No trouble with jobs")
+        self.assertEqual(self.page.text("#stream"), "")
+
+    def test_a_bus_with_a_group_and_a_refused_event_opens_on_its_schedule(self):
+        self.shell("headway create news; headway group create news mail")
+        self.start(*"headway handle news --phase=pre --name=never -- false".split())
+        harness.wait_for(lambda: "never" in self.shell("headway info news"), "the guard")
+        self.shell("headway pub news tea 1 --in=1h --key=tea")
+        self.call("news/scheduled/advance", key="tea")
+        harness.wait_for(lambda: "tea" in self.shell("headway scheduled news --refused"), "tea")
+        self.link = self.new_link()
+        self.open(self.link.replace("#", "?bus=news#"))
+        self.page.wait_text("#board", "news")
+        self.assertEqual(self.page.text("#stream .publish:not(.undecided *)"), "")
+        self.page.wait_text("#schedule-rows", "tea")
+
     def test_removing_an_event_that_has_gone_says_so(self):
         self.shell("headway pub news tea 1 --in=1h --key=tea")
         self.open_page()
@@ -370,6 +399,14 @@ class SubscriberTest(AccessCase):
             """performance.getEntriesByType("resource").filter(each => each.responseStatus === 403)
             .map(each => new URL(each.name).pathname)"""
         )
+
+    def test_a_queue_opens_on_its_events_without_a_refused_request(self):
+        self.headway("create", "photos", "--queue")
+        self.headway("group", "create", "photos", "thumbnails")
+        self.headway("pub", "photos", "image.new", "1")
+        self.open_page()
+        self.assertEqual(self.list_refused_requests("first"), [])
+        self.assertEqual(self.page.requests("/jobs?"), [])
 
     def test_scheduled_events_cause_no_refused_request(self):
         self.headway("pub", "news", "door", "1")
