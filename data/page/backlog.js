@@ -29,9 +29,11 @@ export function entryOf(bus, {id, type, topic = type, principal = 'system', reta
 // may have a new topic for each event, so each new run also counts in a `wider` one, of the topics
 // with the same first segment. In turn, that counts in one of all topics of the principal. So a
 // quiet event stays apart from a flood of its own principal, if their first segments differ.
+// A few topics that take turns start new runs all the time, but are no flood. So a wider run has
+// the `recent` labels of its parts, and a part with one of those neither counts nor prolongs it.
 const isRapid = run => run.count >= (run.level === 0 ? RUN_EVENTS : RUN_TOPICS)
 
-function countInRun(runs, entry, level) {
+function countInRun(runs, entry, level, part) {
   const label =
     level === 0 ? entry.topic : level === 1 ? `${entry.topic.split('.')[0]}.*` : t('many topics')
   const key = level === 0 ? entry.runKey : `${level} ${label} ${entry.retain} ${entry.principal}`
@@ -42,10 +44,13 @@ function countInRun(runs, entry, level) {
       label,
       level,
       count: 0,
-      wider: level < 2 ? countInRun(runs, entry, level + 1) : null,
+      recent: level > 0 ? [] : null,
+      wider: level < 2 ? countInRun(runs, entry, level + 1, label) : null,
     }
     runs.set(key, run)
   }
+  if (run.recent?.includes(part)) return run
+  if (run.recent?.push(part) >= RUN_TOPICS) run.recent.shift()
   run.count++
   run.time = entry.time
   return run

@@ -432,6 +432,18 @@ class ListTest(PageCase):
         self.page.click('#buses [title^=few]')
         self.page.wait_text('#rows .topic', '^f48 f47 ')
 
+    def test_a_few_topics_that_take_turns_are_no_flood(self):
+        # The page's own module gets the times, which a busy machine would not keep.
+        count_rows = '''import(new URL('backlog.js', document.querySelector('script[src]').src)).then(({Backlog, entryOf, joinRun}) => {
+            const [backlog, runs] = [new Backlog(), new Map()];
+            %s.forEach((topic, index) => backlog.add(joinRun(runs, entryOf('news', {id: index + 1, topic, _meta: {serverTimestamp: 300 * index}}, ''))))
+            return backlog.toRows().length })'''
+        sensors = [f'sensor.{number}' for number in range(50)]
+        self.open_page()
+        for topics, rows in ((['door', 'window'] * 60, 120), (sensors[:2] * 60, 120), (sensors[:49] * 3, 147), (sensors * 3, 1)):
+            self.assertEqual(self.page.run(count_rows % json.dumps(topics)), rows, topics[:3])
+        self.assertGreater(self.page.run(count_rows % json.dumps(sensors + sensors[:2] * 30)), 55)
+
     def test_a_flood_of_topics_that_is_longer_than_the_list_hides_no_quiet_event(self):
         self.publish_runs('battery')
         self.open_page()
