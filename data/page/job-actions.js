@@ -380,7 +380,7 @@ async function countMatching(action, {bus, state: tab, group, patterns}) {
       for (const job of page.filter(each => appliesTo(action, each)))
         jobs.set(keyOf(job), {id: job.id, group: job.group, state: job.state, condition})
     }
-    hasMore ||= await scanJobs(bus, query, take)
+    if (await scanJobs(bus, query, take)) hasMore = true
   }
   return {jobs: [...jobs.values()], hasMore}
 }

@@ -211,6 +211,18 @@ class OutcomeTest(ButtonCase):
         self.page.wait_text("#outcome", "^None of the matching jobs can be retried$")
         self.assertEqual(self.page.text("#confirm"), "")
 
+    def test_retry_all_on_all_counts_the_retrying_jobs_after_too_many_failed_ones(self):
+        self.open_all()
+        self.page.run(
+            """{ const real = fetch;
+            fetch = async (url, options) => !url.includes("state=failed&") ? real(url, options) :
+              Response.json({...await (await real(url, options)).json(), next: 0, more: true}) };0"""
+        )
+        self.page.click("#retry-jobs")
+        self.page.wait_text("#question", "2 in total.*The search stopped")
+        self.page.click("#confirmed")
+        self.page.wait_text("#outcome", r"queued again: 2 \(#3 #4\)$")
+
     def test_a_mixed_selection_names_what_it_ends_and_what_it_skips(self):
         self.open_all()
         self.select(1, 3, 6, 7)
