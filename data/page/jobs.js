@@ -530,10 +530,10 @@ function showJobs() {
 function labelForChosen(action, chosen) {
   const jobs = chosen.filter(job => appliesTo(action, job))
   if (jobs.length === 0) return ''
-  if (action === 'retry') return t('Retry % selected', chosen.length)
+  if (action === 'retry') return t('Retry % selected', jobs.length)
   return jobs.every(job => job.state === 'failed')
-    ? t('Discard % selected', chosen.length)
-    : t('Cancel % selected', chosen.length)
+    ? t('Discard % selected', jobs.length)
+    : t('Cancel % selected', jobs.length)
 }
 
 // The buttons apply to the selected jobs, or else to all that match the filters.

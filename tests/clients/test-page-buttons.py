@@ -236,6 +236,9 @@ class OutcomeTest(ButtonCase):
     def test_a_retry_of_a_mixed_selection_names_what_it_skips(self):
         self.open_all()
         self.select(2, 3, 7)
+        self.assertEqual(
+            self.labels("#retry-jobs, #cancel-jobs"), "Cancel 2 selected Retry 1 selected"
+        )
         self.page.click("#retry-jobs")
         self.page.wait_text(
             "#outcome", r"again: 1 \(#3\) · skipped: #7 \(waiting\) #2 \(cancelled\)$"
