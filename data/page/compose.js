@@ -21,8 +21,8 @@ let underWay = null
  * @param {string} text
  * @param {string} tone
  */
-const report = ({topic, bus}, text, tone) =>
-  notify('publish', t('% on %: %', topic, bus, text), tone)
+const report = (draft, text, tone) =>
+  notify(draft, t('% on %: %', draft.topic, draft.bus, text), tone)
 
 /** @param {?Draft} draft */
 function setUnderWay(draft) {
@@ -44,7 +44,7 @@ for (const button of document.querySelectorAll('.publish')) {
   button.onclick = () => {
     if (!underWay && address().bus) $('draft').elements.bus.value = address().bus
     write($('refusal'), '')
-    notify('publish', '')
+    if (underWay) notify(underWay, '')
     $('compose').showModal()
   }
 }

@@ -107,14 +107,15 @@ let counting = null // the latest count before a question
  * @param {string} bus
  * @param {string} status
  * @param {string} [refusal]
+ * @param {unknown} [subject] of the notice
  */
-function showOutcome(bus, status, refusal = '') {
+function showOutcome(bus, status, refusal = '', subject = `count ${bus}`) {
   const isThere = address().bus === bus && $('jobs').checkVisibility()
   if (address().bus === bus) {
     write($('outcome'), status)
     write($('jobs-refusal'), refusal)
   }
-  notify('change', isThere ? '' : `${bus}: ${join(refusal, status)}`, refusal ? 'bad' : 'good')
+  notify(subject, isThere ? '' : `${bus}: ${join(refusal, status)}`, refusal ? 'bad' : 'good')
 }
 
 /**
@@ -187,8 +188,9 @@ async function runChange(bus, {name, steps, describe, jobs = [], echo}) {
   const key = `${bus} ${name}`
   if (underWay.has(key)) return
   const focus = document.activeElement
+  const subject = Symbol(key) // a later change of the same jobs gets its own notice
   const show = (status, refusal) => {
-    showOutcome(bus, status, refusal)
+    showOutcome(bus, status, refusal, subject)
     echo?.(status, refusal)
   }
   let [count, refusal] = [0, '']

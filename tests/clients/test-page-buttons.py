@@ -380,16 +380,34 @@ class WaitTest(ButtonCase):
         self.publish_past_guard(1)
         self.page.press("Escape")
         self.shell("touch verdict")
-        self.page.wait_text("#notices", r"weather.wind on news: .*\bno\b")
+        self.page.wait_text("#notices", r"weather.wind on news: Denied by a guard: .*\bno\b")
         self.page.click("#notices button")
         self.page.wait_text("#notices", "^$")
+
+    def test_later_notices_are_bounded_and_do_not_hide_a_denial(self):
+        self.shell("headway create news")
+        self.open_page()
+        for number in range(7):
+            self.hold_requests(r"news/events\?ticket")
+            self.page.run(
+                f"""document.querySelector("#stream .publish").click();
+                document.querySelector("#draft [name=topic]").value = "t{number}";
+                for (const id of ["send", "cancel"]) document.getElementById(id).click()"""
+            )
+            self.release_requests("no" if number == 0 else None)
+            self.page.wait_text("#notices", f"t{number} on news: (?!Waiting)")
+        self.assertEqual(
+            self.page.text("#notices p"),
+            "t0 on news: Denied by a guard: no "
+            + " ".join(f"t{number} on news: Published" for number in range(3, 7)),
+        )
 
     def test_a_refusal_does_not_move_the_buttons_of_the_dialog(self):
         self.publish_past_guard(1)
         self.look_away()
         before = self.box("#draft .primary")
         self.shell("touch verdict")
-        self.page.wait_text("#refusal", r"\bno\b")
+        self.page.wait_text("#refusal", r"^Denied by a guard: .*\bno\b")
         self.assertEqual(self.box("#draft .primary"), before)
 
     def test_a_change_shows_its_wait_and_its_refusal_after_its_dialog_is_closed(self):
