@@ -44,6 +44,8 @@ function countInRun(runs, entry, level, part) {
       label,
       level,
       count: 0,
+      firstId: entry.id,
+      lastId: entry.id,
       recent: level > 0 ? [] : null,
       wider: level < 2 ? countInRun(runs, entry, level + 1, label) : null,
     }
@@ -68,11 +70,15 @@ function forgetRuns(runs, time) {
 export function joinRun(runs, entry) {
   if (runs.size > KEPT_EVENTS) forgetRuns(runs, entry.time)
   entry.run = countInRun(runs, entry, 0)
+  for (let run = entry.run; run; run = run.wider) {
+    run.firstId = Math.min(run.firstId, entry.id)
+    run.lastId = Math.max(run.lastId, entry.id)
+  }
   return entry
 }
 
 // Returns the widest rapid run of `entry`, or null.
-function findRapidRun(entry) {
+export function findRapidRun(entry) {
   let found = null
   for (let run = entry.run; run; run = run.wider) if (isRapid(run)) found = run
   return found
@@ -93,6 +99,7 @@ export class Backlog {
   characters = 0
   quiet = [] // older entries that belong to no folded run
   leftOut = null // the newest older event that does
+  floods = [] // the rapid runs that the search for quiet events has followed below `floor`
   ceiling = null // events with a higher id have not been looked at; null: the stream brings them
 
   // Events with an id below `floor` have not been looked at. 0: there are none; null: not known yet.
@@ -122,10 +129,11 @@ export class Backlog {
   }
 
   // Adds those of the quiet events `older` that precede all that this backlog has looked at.
-  prependQuiet(older, leftOut) {
+  prependQuiet(older, leftOut, floods) {
     const floor = Math.min(this.floor, this.quiet.find(({id}) => id)?.id ?? Infinity)
     this.keepQuiet([...older.filter(({id}) => id < floor), ...this.quiet])
     this.leftOut ??= leftOut
+    this.floods = floods.filter(run => run.firstId < this.floor && run.lastId >= this.floor)
   }
 
   // The newest entries make room.
@@ -145,9 +153,24 @@ export class Backlog {
     const copy = Object.assign(new Backlog(this.floor), {
       quiet: this.quiet.filter(test),
       leftOut: this.leftOut,
+      floods: this.floods,
     })
     for (const entry of this.entries.filter(test)) copy.add(entry)
     return copy
+  }
+
+  // Whether the run of the folded `row` is known to go on beyond an end of this backlog.
+  isPartial(row) {
+    const [first, last, key] = [row[0], row.at(-1), foldKeyOf(row[0])]
+    const runs = [findRapidRun(first), findRapidRun(last), ...this.floods].filter(
+      run => run?.key === key && run.firstId <= last.id && run.lastId >= first.id,
+    )
+    // A quiet event splits a run into several rows, of which only the outermost lack something.
+    const hasKey = entry => foldKeyOf(entry) === key
+    if (runs.some(run => run.firstId < this.floor) && this.entries.find(hasKey) === first)
+      return true
+    const ceiling = this.ceiling ?? Infinity
+    return runs.some(run => run.lastId > ceiling) && this.entries.findLast(hasKey) === last
   }
 
   // The rows, newest first. Each is an array of one entry, or of a folded run.

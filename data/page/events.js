@@ -107,18 +107,20 @@ async function completeFirstEvents() {
   write($('quiet'), t('Searching for quiet events behind the flood…'))
   hasQuietSearchFailed = false
   const floor = all.entries.findLast(({id}) => id).id + 1
-  const {quiet, reached, error} = await findQuiet(chosenBus, floor, signal).catch(error => ({
-    error,
-  }))
+  const {quiet, floods, reached, error} = await findQuiet(chosenBus, floor, signal).catch(
+    error => ({
+      error,
+    }),
+  )
   if (signal.aborted) return
   hasQuietSearchFailed = Boolean(error)
   if (error)
     return write($('quiet'), t('The search for quiet events has failed: %', explain(error)))
   write($('quiet'), reached ? t('Searched for quiet events back to #%', `${reached}`) : '')
   notePublishers(quiet)
-  for (const backlog of [all, paused?.unfiltered]) backlog?.prependQuiet(quiet, leftOut)
-  if (paused?.unfiltered) paused.shown.prependQuiet(quiet.filter(passes), leftOut)
-  matching.prependQuiet(quiet.filter(passes), leftOut)
+  for (const backlog of [all, paused?.unfiltered]) backlog?.prependQuiet(quiet, leftOut, floods)
+  if (paused?.unfiltered) paused.shown.prependQuiet(quiet.filter(passes), leftOut, floods)
+  matching.prependQuiet(quiet.filter(passes), leftOut, floods)
   drawSoon()
 }
 
@@ -414,7 +416,7 @@ function drawRow(row, run) {
     ? ['', '', '', entry.text, '', '']
     : [
         labelOf(run),
-        run.length > 1 ? `× ${run.length}` : '',
+        run.length > 1 ? `× ${run.length}${shownBacklog().isPartial(run) ? '+' : ''}` : '',
         entry.retain ? t('retained') : '',
         dataOf(entry.text, ROW_CHARACTERS),
         entry.principal,

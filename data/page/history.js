@@ -8,6 +8,7 @@ import {
   QUIET_EVENTS,
   countCharacters,
   entryOf,
+  findRapidRun,
   isInRapidRun,
   joinRun,
 } from './backlog.js'
@@ -81,9 +82,9 @@ export async function readFrom(bus, start, count, topic) {
 }
 
 // Resolves to the newest `quiet` events below `floor`, which belong to no rapid run, oldest first.
-// If the search has given up, the result also has the id that it has `reached`.
+// The result also has those runs as `floods`, and the id that it has `reached` if it has given up.
 export async function findQuiet(bus, floor, signal) {
-  const runs = new Map()
+  const [runs, floods] = [new Map(), new Set()]
   let [quiet, characters] = [[], 0]
   for (let requests = 0; requests < SCAN_REQUESTS && floor > 1 && !signal.aborted; requests++) {
     const older = await readBelow(bus, floor, SCAN_EVENTS, {passes: () => true}, signal)
@@ -91,11 +92,13 @@ export async function findQuiet(bus, floor, signal) {
     quiet = [...quiet, ...older.entries.reverse().map(entry => joinRun(runs, entry))].filter(
       entry => !isInRapidRun(entry),
     )
+    for (const run of older.entries.map(findRapidRun)) if (run) floods.add(run)
     floor = older.floor
     characters += countCharacters(older.entries)
     if (quiet.length >= QUIET_EVENTS || characters > 2 * KEPT_CHARACTERS) break
   }
-  return {quiet: quiet.reverse(), reached: floor > 1 && quiet.length < QUIET_EVENTS && floor}
+  const reached = floor > 1 && quiet.length < QUIET_EVENTS && floor
+  return {quiet: quiet.reverse(), floods: [...floods], reached}
 }
 
 export const TARGET_HELP = t(

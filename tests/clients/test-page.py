@@ -410,6 +410,14 @@ class ListTest(PageCase):
         self.page.click('#pause')
         self.wait_ids(51, 31, 30)
 
+    def test_a_count_is_marked_while_the_list_lacks_a_part_of_its_run(self):
+        self.publish_runs(*['progress'] * 500)
+        self.open_page()
+        for count in r'200\+', r'400\+':
+            self.page.wait_text('#rows .count', f'^× {count}$')
+            self.page.click('#older')
+        self.page.wait_text('#rows .count', '^× 500$')
+
     def test_two_floods_at_once_hide_no_quiet_event(self):
         self.publish_runs('battery', *['left', 'right'] * 40)
         self.open_page()
@@ -419,7 +427,7 @@ class ListTest(PageCase):
         orders = [f'order.{number}.paid' for number in range(300)]
         self.publish_runs('door', *orders[:200], 'battery.low', *orders[200:])
         self.open_page()
-        self.page.wait_text('#rows', r'(?s)order\.\*\s+× 100\s.*battery.low.*order\.\*\s+× 99\s.*left out.*door')
+        self.page.wait_text('#rows', r'(?s)order\.\*\s+× 100\s.*battery.low.*order\.\*\s+× 99\+\s.*left out.*door')
         self.page.click('#event-0 .topic')
         self.page.wait_text('#rows .topic', '^order.299.paid order.298.paid ')
 
@@ -463,7 +471,7 @@ class ListTest(PageCase):
         self.page.wait_text('#rows', r'(?s)^(?!.*left out).*battery\s+2\s.*battery\s+1\s')
         self.page.click('#pause')
         self.flood(100, after=5002)
-        self.page.wait_text('#rows', r'(?s)progress\s+×.*rapid runs are left out.*battery\s+2\s.*battery\s+1\s')
+        self.page.wait_text('#rows', r'(?s)progress\s+× \d+\+.*rapid runs are left out.*battery\s+2\s.*battery\s+1\s')
         self.page.click('#older')
         self.page.wait_text('#reach', 'No older events')
         self.page.wait_text('#rows', r'(?s)^(?!.*left out).*progress\s+×.*battery\s+2\s.*battery\s+1\s')
