@@ -36,8 +36,8 @@ Object.assign(GERMAN, {
   'Discard all': 'Alle verwerfen',
   'Retry all failed jobs of % that match, % in total?':
     'Alle passenden gescheiterten Aufträge von % wiederholen, insgesamt %?',
-  'Retry all retrying jobs of % that match now, % in total?':
-    'Alle passenden Aufträge von %, die auf einen neuen Versuch warten, jetzt wiederholen, insgesamt %?',
+  'Retry all retrying jobs of % that match, % in total? This ends their delay.':
+    'Alle passenden Aufträge von % wiederholen, die auf einen neuen Versuch warten, insgesamt %? Das beendet ihre Wartezeit.',
   'Retry all failed and retrying jobs of % that match, % in total?':
     'Alle passenden Aufträge von % wiederholen, die gescheitert sind oder auf einen neuen Versuch warten, insgesamt %?',
   'Cancel all waiting jobs of % that match, % in total?':
@@ -66,6 +66,8 @@ Object.assign(GERMAN, {
     'Aus dem Zeitplan entfernen? Das lässt sich nicht rückgängig machen.',
   'Removed from the schedule: %': 'Aus dem Zeitplan entfernt: %',
   'Jobs queued again: %': 'Erneut eingereihte Aufträge: %',
+  'Jobs cancelled: %': 'Abgebrochene Aufträge: %',
+  'Jobs discarded: %': 'Verworfene Aufträge: %',
   'Jobs cancelled or discarded: %': 'Abgebrochene oder verworfene Aufträge: %',
   'skipped: %': 'übersprungen: %',
   'Nothing was removed, because this is no longer waiting on the schedule':
@@ -83,7 +85,7 @@ const QUESTIONS = {
   retry: {
     failed: (...values) => t('Retry all failed jobs of % that match, % in total?', ...values),
     retrying: (...values) =>
-      t('Retry all retrying jobs of % that match now, % in total?', ...values),
+      t('Retry all retrying jobs of % that match, % in total? This ends their delay.', ...values),
     all: (...values) =>
       t('Retry all failed and retrying jobs of % that match, % in total?', ...values),
   },
@@ -150,17 +152,29 @@ async function findSkipped(action, bus, jobs, count) {
 
 /**
  * @param {Action} action
+ * @param {Job[]} jobs in the states that they had before
+ * @param {string} amount
+ */
+function nameChange(action, jobs, amount) {
+  if (action === 'retry') return t('Jobs queued again: %', amount)
+  const failed = jobs.filter(job => job.state === 'failed')
+  if (failed.length === 0) return t('Jobs cancelled: %', amount)
+  if (failed.length === jobs.length) return t('Jobs discarded: %', amount)
+  return t('Jobs cancelled or discarded: %', amount)
+}
+
+/**
+ * @param {Action} action
  * @param {number} count
  * @param {Job[]} jobs among which `count` were changed
  * @param {Job[]} skipped
+ * @param {Job[]} sent for which the change was requested
  */
-function describeChange(action, count, jobs, skipped) {
+function describeChange(action, count, jobs, skipped, sent) {
   const amount = count < jobs.length ? t('% of %', count, jobs.length) : number(count)
   const text = jobs.length > 0 ? `${amount} (${nameJobs(jobs)})` : amount
   return join(
-    action === 'retry'
-      ? t('Jobs queued again: %', text)
-      : t('Jobs cancelled or discarded: %', text),
+    nameChange(action, jobs.length > 0 ? jobs : sent, text),
     skipped.length &&
       t(
         'skipped: %',
@@ -272,6 +286,7 @@ function changeJobs(
         count,
         jobs.filter(job => !lateKeys.has(keyOf(job))),
         skipped,
+        jobs,
       )
     },
     jobs: chosen,

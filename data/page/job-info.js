@@ -2,6 +2,7 @@
 // How the page reads jobs, and what its list, its dialog and its questions say about one.
 import {
   GERMAN,
+  PAGE_REQUESTS,
   busPath,
   dayOrClock,
   elementsOf,
@@ -21,7 +22,6 @@ import {RUN_GROUP, formatDuration, isHeldCommand, startTimeOf} from './schedule.
 /** @typedef {'retry' | 'cancel'} Action */
 /** @typedef {[word: string, tone: string]} Badge */
 
-export const PAGE_REQUESTS = 20 // headwayd examines a bounded part of the log, so a response may be empty
 const STUCK_MS = 10 * 60 * 1000
 
 Object.assign(GERMAN, {

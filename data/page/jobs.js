@@ -7,7 +7,6 @@ import {cancelTapped, changeChosen, changeMatching, labelForAll, unschedule} fro
 import {openJob} from './job-dialog.js'
 import {
   FINISHED,
-  PAGE_REQUESTS,
   RETRIABLE,
   STATES,
   UNFINISHED,
@@ -32,6 +31,7 @@ import {
 import {
   $,
   GERMAN,
+  PAGE_REQUESTS,
   address,
   beginsWithJobs,
   clone,

@@ -6,6 +6,7 @@
 import {
   $,
   GERMAN,
+  PAGE_REQUESTS,
   busPath,
   clone,
   dataOf,
@@ -22,7 +23,6 @@ import {
 import {placeRows} from './rows.js'
 
 const PAGE_ENTRIES = 50
-const PAGE_REQUESTS = 20
 const SCAN_EVENTS = 1000
 const CELL_CHARACTERS = 400
 const QUESTION_CHARACTERS = 120

@@ -26,7 +26,7 @@ ALL_BUTTONS = [
     ("waiting", "Cancel all", "Cancel all waiting jobs", [7]),
     ("running", "Cancel all", "Cancel all running jobs", [6]),
     ("retrying", "Cancel all", "Cancel all retrying jobs", [4]),
-    ("retrying", "Retry all", "Retry all retrying jobs", [4]),
+    ("retrying", "Retry all", "Retry all retrying jobs of photos that match,", [4]),
     ("failed", "Discard all", "Discard all failed jobs", [3]),
     ("failed", "Retry all", "Retry all failed jobs", [3]),
     ("all", "Cancel all", "Cancel all unfinished jobs", [4, 5, 6, 7]),
@@ -149,7 +149,7 @@ class TableTest(ButtonCase):
             )
             for label, question, ids in buttons:
                 self.page.click(f"#{action_of(label)}-jobs")
-                self.page.wait_text("#confirm", rf"(?s)^{question} .* {len(ids)} in total.*{label}")
+                self.page.wait_text("#confirm", rf"(?s)^{question}.* {len(ids)} in total.*{label}")
                 self.page.click("#confirmed")
                 self.assert_sent(action_of(label), ids)
         self.page.click("#tabs [value=scheduled]")
@@ -229,7 +229,7 @@ class OutcomeTest(ButtonCase):
         self.page.click("#cancel-jobs")
         self.page.wait_text("#question-filter", "^to cancel: #7 #6 · to discard: #3$")
         self.page.click("#confirmed")
-        self.page.wait_text("#outcome", r"discarded: 3 \(#7 #6 #3\) · skipped: #1 \(done\)$")
+        self.page.wait_text("#outcome", r"or discarded: 3 \(#7 #6 #3\) · skipped: #1 \(done\)$")
         self.assert_changed("cancel", [3, 6, 7])
         self.page.wait_text("#cancel-jobs", "^Cancel all$")
 
@@ -252,7 +252,7 @@ class OutcomeTest(ButtonCase):
         self.page.wait_text("#question-filter", "#7")
         self.work("ack", receipts=self.take(1))
         self.page.click("#confirmed")
-        self.page.wait_text("#outcome", r"discarded: 1 \(#3\) · skipped: #7 \(done\)$")
+        self.page.wait_text("#outcome", r"^Jobs discarded: 1 \(#3\) · skipped: #7 \(done\)$")
 
     def test_remove_spares_a_postponed_job_that_has_started_during_the_question(self):
         self.begin(1)
@@ -315,6 +315,17 @@ class PlaceTest(ButtonCase):
 
     def test_buttons_keep_their_places_in_german_on_a_small_screen(self):
         self.assert_buttons_stay("de-DE", 700, 900)
+
+    def test_the_german_badges_fit_into_their_column(self):
+        self.fill_tabs()
+        self.open_page(language="de-DE")
+        self.choose_tab("all")
+        cut = """[...document.querySelectorAll("#job-rows .badge")].filter(badge =>
+            badge.getBoundingClientRect().right > badge.parentElement.getBoundingClientRect().right
+            ).map(badge => badge.textContent)"""
+        for width in 1360, 700, 360:
+            self.look("light", width, 820)
+            self.assertEqual(self.page.run(cut), [], width)
 
     def test_a_tab_stays_under_the_pointer_when_the_counters_grow(self):
         self.begin(1)
@@ -437,7 +448,7 @@ class WaitTest(ButtonCase):
         self.page.click("#confirmed")
         self.page.click("#to-events")
         self.release_requests()
-        self.page.wait_text("#notices", r"photos: Jobs cancelled or discarded: 2")
+        self.page.wait_text("#notices", "photos: Jobs cancelled: 2")
 
 
 if __name__ == "__main__":

@@ -249,7 +249,7 @@ class JobsTest(JobsCase):
             self.assert_accessible()
             self.assertEqual(self.states(), "wcfcfwww")
             self.page.click(f"#confirm {answer}")
-        self.page.wait_text("#outcome", "discarded: 3")
+        self.page.wait_text("#outcome", "^Jobs cancelled: 3")
         self.assertEqual(self.states(), "wcfcfccc")
         self.page.wait_text("#tabs", r"Done 0\s+Cancelled 5")
 
@@ -411,7 +411,7 @@ class JobsTest(JobsCase):
         )
         self.page.click("#cancel-jobs")
         self.page.wait_text("#jobs-refusal", "outcome is unknown")
-        self.page.wait_text("#outcome", "discarded: 1")
+        self.page.wait_text("#outcome", "^Jobs cancelled: 1")
 
     def test_the_keyboard_is_enough(self):
         self.begin(60)

@@ -30,7 +30,7 @@ class HoldTest(RowsCase):
         self.page.wait_text("#trouble", "2 failed")
         self.page.wait_text("#job-rows .badge", "^done failed failed waiting")
         self.page.click_at(*place, 1)
-        self.page.wait_text("#outcome", r"discarded: 1 \(#4\)$")
+        self.page.wait_text("#outcome", r"^Jobs cancelled: 1 \(#4\)$")
         self.assertEqual(self.states(), "dffc" + "w" * 8)
         self.wait_jobs(*range(5, 13))
 
@@ -155,7 +155,7 @@ class AllTest(RowsCase):
         self.open_page()
         self.page.click("#cancel-jobs")
         self.page.click("#confirmed")
-        self.page.wait_text("#outcome", r"discarded: 4\D?100 \(")
+        self.page.wait_text("#outcome", r"^Jobs cancelled: 4\D?100 \(")
 
     def test_the_topic_filter_applies_while_it_is_typed(self):
         self.begin(2)
