@@ -80,21 +80,28 @@ def with_their_users(paths: list[str]) -> set[str]:
         str(path.relative_to(ROOT)): path.read_text(encoding="utf-8")
         for path in pathlib.Path(ROOT).glob("tests/*/*.py")
     }
-    found, fresh = set(paths), paths
+    found, fresh = set(paths), list(paths)
     while fresh:
-        patterns = []
-        for name in [os.path.basename(path) for path in fresh]:
-            stem = re.escape(name.removesuffix(".py"))
-            patterns.append(
-                rf'(?:import|from) {stem}\b|["\'/]{stem}(?:\.py)?["\']'
-                if name.endswith(".py")
-                else rf'["\'/]{stem}["\']'
-            )
-        pattern = re.compile("|".join(patterns))
-        fresh = [
-            path for path, text in scripts.items() if path not in found and pattern.search(text)
+        used = fresh.pop()
+        name = os.path.basename(used).removesuffix(".py")
+        stem = re.escape(name)
+        pattern = re.compile(
+            rf'(?:import|from) {stem}\b|["\'/]{stem}(?:\.py)?["\']'
+            if used.endswith(".py")
+            else rf'["\'/]{stem}["\']'
+        )
+        # The modules of the benchmark have common words as names, and no other area imports them.
+        folder = "tests/bench/" if used.startswith("tests/bench/") else "tests/"
+        users = [
+            path
+            for path, text in scripts.items()
+            if path not in found
+            and path.startswith(folder)
+            and name in text
+            and pattern.search(text)
         ]
-        found.update(fresh)
+        found.update(users)
+        fresh += users
     return found
 
 

@@ -46,14 +46,13 @@ def check() -> list[Program]:
     return [programs[name] for name in default_names("build")]
 
 
-def scripts_with(pattern: str) -> set[str]:
-    """Also has the scripts that use such a script. tests/support only defines what they use."""
-    paths = [
+def scripts_with(pattern: str) -> list[str]:
+    """Leaves out tests/support, which only defines what the scripts use."""
+    return [
         str(path.relative_to(ROOT))
         for path in pathlib.Path(ROOT).glob("tests/*/*.py")
         if path.parent.name != "support" and re.search(pattern, path.read_text(encoding="utf-8"))
     ]
-    return changes.with_their_users(paths)
 
 
 def check_all() -> list[Program]:
@@ -62,7 +61,7 @@ def check_all() -> list[Program]:
     So do the fuzz tests, which find little without them.
     """
     sanitized = sanitized_tests(of_clients=False)
-    exceptions = scripts_with(SANITIZER_EXCEPTION)
+    exceptions = changes.with_their_users(scripts_with(SANITIZER_EXCEPTION))
     covered = {
         program.name
         for program in sanitized
@@ -102,7 +101,7 @@ def sanitized_tests(of_clients: bool) -> list[Program]:
 
 def daemon_tests() -> list[Program]:
     """Also has the programs that `make check-all` runs under the sanitizers at a smaller size."""
-    shortened = scripts_with(r"\bIS_SHORT\b")
+    shortened = set(scripts_with(r"\bIS_SHORT\b"))
     return long_tests("daemon") + [
         program
         for program in sanitized_tests(of_clients=False)

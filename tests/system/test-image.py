@@ -35,7 +35,7 @@ podman() {
 """
 ADD_COMPILER = """
 scripts/copy-compiler.sh "$FOLDER/compiler"
-tar --append --file="$FOLDER/base.tar" --directory="$FOLDER/compiler" ./opt ./usr/local/bin
+(cd "$FOLDER/compiler"; tar --append --file=../base.tar ./opt/gcc ./usr/local/bin/*)
 podman import "$FOLDER/base.tar" localhost/compiler
 """
 
