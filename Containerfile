@@ -9,7 +9,8 @@ RUN apt-get update && apt-get install -y --no-install-recommends \
         binutils gettext libc6-dev libdeflate-dev libglib2.0-dev libgnutls28-dev libjson-glib-dev libpq-dev \
         libsoup-3.0-dev libsqlite3-dev libzstd-dev meson pkg-config
 COPY . /source
-RUN meson setup /build /source --prefix=/usr --libexecdir=bin --buildtype=release --strip \
+# Without dpkg-dev, Meson would choose lib64, where Debian does not look for libraries.
+RUN meson setup /build /source --prefix=/usr --libdir=lib --libexecdir=bin --buildtype=release --strip \
         -Ddocs=disabled -Dintrospection=disabled -Dsystemd=disabled -Dtests=false \
     && meson install -C /build --destdir=/staged \
     && rm -r /staged/usr/include

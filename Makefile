@@ -26,7 +26,7 @@ test:
 # The test cases that the latest change has added or edited, or all since the commit SINCE, 20 times on a busy machine.
 stress:
 	@scripts/install-packages.sh build check check-all packages clients
-	@scripts/install-npm.sh || echo "stress: the npm packages are missing, so the tests that need them cannot run" >&2
+	@scripts/install-npm.sh tests/clients tests/frameworks src/clients/node || echo "stress: the npm packages are missing, so the tests that need them cannot run" >&2
 	@scripts/stress.py $(if $(SINCE),--since='$(SINCE)')
 
 coverage:
