@@ -1,5 +1,9 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The state directories of 0.3.0 and later open whole, and their jobs and timers go on."""
+"""The state directories of 0.3.0 and later open whole, and their jobs and timers go on.
+
+Those of 0.7.0 to 0.9.0 are left to the suite `long`, because that of 0.10.0 has the same format and
+all their kinds of records.
+"""
 
 import contextlib
 import datetime
@@ -14,7 +18,7 @@ import time
 
 from daemon_harness import Case, ask, main, wait_until
 from release_case import ReleaseChecks, narrow
-from support import faketime_library, needs
+from support import faketime_library, long, needs
 from timing import stretched
 
 STATES = pathlib.Path(__file__).parent / "state"
@@ -276,6 +280,7 @@ class Checks07:
         self.assertRegex(self.client().subscribe("guarded"), f"/{number + 1}$")
 
 
+@long
 class Upgrade07Test(Checks07, Upgrade06Test):
     fixture = STATES / "release-0.7.0"
 
@@ -297,10 +302,12 @@ class Upgrade07Test(Checks07, Upgrade06Test):
         self.assertEqual((bus["storage"], bus["keepBytes"]), ("durable", 32 << 20))
 
 
+@long
 class Clock07Test(Clock05Test):
     fixture = STATES / "release-0.7.0"
 
 
+@long
 class Killed07Test(Checks07, Killed06Test):
     fixture = STATES / "release-0.7.0-killed"
 
@@ -358,6 +365,7 @@ class Upgrade08Test(Checks08, Upgrade07Test):
         self.assertEqual(self.list_values(), [["lasting", "status"]] * 2)
 
 
+@long
 class Clock08Test(Clock05Test):
     fixture = STATES / "release-0.8.0"
 
@@ -372,6 +380,7 @@ class Upgrade09Test(Upgrade08Test):
     first_id_of_late_buses = 3
 
 
+@long
 class Clock09Test(Clock05Test):
     fixture = STATES / "release-0.9.0"
 
@@ -423,6 +432,7 @@ class Checks010:
         self.assertEqual(narrow(self.call("GET", "early"), options), options)
 
 
+@long(also_small=True)
 class Upgrade010Test(Checks010, Upgrade09Test):
     fixture = STATES / "release-0.10.0"
     remaining = {**Upgrade09Test.remaining, "shared/groups/g": [1027, 1029, 1030, 1031]}
@@ -437,6 +447,7 @@ class Clock010Test(Clock05Test):
     fixture = STATES / "release-0.10.0"
 
 
+@long(also_small=True)
 class Killed010Test(Checks010, Killed09Test):
     fixture = STATES / "release-0.10.0-killed"
     last_id_of_early_bus = 2
