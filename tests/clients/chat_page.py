@@ -22,6 +22,8 @@ GATES = {
 LAID_OUT = "1 2 3 4 5 6 7 8 9 10\n    11 12 13 14 15 16 17 18 19 20\n21 "
 # Hooks for tamper().
 HOLD = "send => new Promise(resolve => window.proceed = resolve).then(send)"
+HOLD_RESPONSE = f"send => send().then(response => ({HOLD})(() => response))"
+TOO_LARGE = "async send => new Response('', {status: 413})"  # as from nginx, which names no user
 FAIL = "send => Promise.reject(new TypeError('Failed to fetch'))"
 LOSE_RESPONSE = "send => send().then(() => Promise.reject(new TypeError('Failed to fetch')))"
 
@@ -65,6 +67,14 @@ class Visitor:
             }}; }}"""
         )
 
+    def wait_held(self):
+        harness.wait_for(lambda: self.page.run("'proceed' in window"), "the held call")
+
+    def change_login(self):
+        """Logs in as a new user, as another window does."""
+        self.page.command("Network.clearBrowserCookies")
+        self.call("list")
+
     def type(self, text, *keys):
         """Types at the cursor, so that text which the page has left in the field stays."""
         self.page.run(f"document.execCommand('insertText', false, {json.dumps(text)})")
@@ -101,6 +111,17 @@ class Visitor:
         self.page.run("dispatchEvent(new Event('focus'))")
         self.wait_words("#unsent, #notice", "^$")
         self.assertEqual(self.field(), "")
+
+    def repeat_a_question_across_a_new_login(self):
+        """The request leaves with the new cookie, of which the page knows nothing."""
+        self.tamper("ask", TOO_LARGE)
+        self.type("2 secret", "Enter")
+        self.assert_unsent("2 secret")
+        self.tamper("ask", HOLD)
+        self.press_unsent("again")
+        self.wait_held()
+        self.change_login()
+        self.page.run("proceed()")
 
     def lose_response_and_application(self, question):
         """The job of `question` ends while the application is down. Its page does not know it."""

@@ -7,8 +7,8 @@ import time
 
 import chromium
 import harness
-from chat_page import FAIL, HOLD, INTERRUPTED, LAID_OUT, LONG_LEASE, LOSE_RESPONSE
-from chat_page import PageCase, counted
+from chat_page import FAIL, HOLD, HOLD_RESPONSE, INTERRUPTED, LAID_OUT, LONG_LEASE, LOSE_RESPONSE
+from chat_page import TOO_LARGE, PageCase, counted
 from support import long, require
 
 WAITS = "Waiting for your permission"
@@ -31,6 +31,12 @@ SLOW_DEVICE = """{
         return parse(...values);
     };
 }"""
+
+# Either back end throws an exception for the question "crash".
+CRASH = {
+    "const unanswered =": "if (question === 'crash') throw new Error(); const unanswered =",
+    "unanswered = refresh(user)": "assert question != 'crash'; unanswered = refresh(user)",
+}
 
 
 class Scenarios:
@@ -292,6 +298,76 @@ class Scenarios:
         self.page.run("dispatchEvent(new Event('focus'))")
         self.assert_shows("Done", 3)
         self.assertEqual(self.page.text("h3"), "3")
+
+    def hold_question(self, hook):
+        self.assert_field("")
+        self.tamper("ask", hook)
+        self.type("1", "Enter")
+        self.wait_held()
+
+    def notice_login(self):
+        """While a call hangs, only another one can tell the page, such as that for a ticket."""
+        self.page.run("import('/api.js').then(({call}) => call('ticket'))")
+
+    def test_a_queued_question_is_not_asked_under_a_new_login(self):
+        self.start_chat()
+        self.hold_question(HOLD_RESPONSE)
+        self.page.wait_text("h3", "^1$")
+        self.type("2 secret", "Enter")
+        self.change_login()
+        self.page.run("proceed()")
+        self.page.wait_text("h3", "^(?!1$)")
+        self.submit("3")
+        self.assert_shows("Done", 3)
+        self.assertEqual(self.list_jobs(), ["1", "3"])
+        self.assertEqual(self.page.text("#unsent, #notice").strip(), "")
+
+    def test_a_repeated_question_is_not_asked_under_a_new_login(self):
+        self.start_chat()
+        self.ask(1)
+        self.repeat_a_question_across_a_new_login()
+        self.page.wait_text("h3", "^(?!Count)")
+        self.assertEqual(self.list_jobs(), ["Count to 1"])
+        self.assertEqual(self.page.text("#unsent, #notice").strip(), "")
+
+    def test_a_late_refusal_is_not_shown_to_the_next_user(self):
+        self.start_chat()
+        self.hold_question(f"send => ({HOLD})({TOO_LARGE})")
+        self.change_login()
+        self.notice_login()
+        self.page.run("proceed()")
+        self.submit("3")
+        self.assert_shows("Done", 3)
+        self.assertEqual(self.page.text("#unsent"), "")
+
+    def test_a_late_response_does_not_bring_back_the_previous_login(self):
+        self.start_chat()
+        self.assert_field("")
+        self.tamper("stop", HOLD_RESPONSE)
+        self.page.run("void import('/api.js').then(({call}) => window.late = call('stop', '1'))")
+        self.wait_held()
+        self.change_login()
+        self.notice_login()
+        self.tamper("ask", TOO_LARGE)
+        self.type("2", "Enter")
+        self.assert_unsent("2")
+        self.type("my draft")
+        self.page.run("dispatchEvent(new Event('blur')); proceed(); late")
+        self.assertEqual((self.page.text("#unsent span"), self.field()), ("2", "my draft"))
+
+    def test_the_first_question_of_a_new_login_is_kept_if_the_application_fails(self):
+        self.start_chat(CRASH)
+        self.ask(1)
+        self.assert_shows("Done", 1)
+        self.tamper("watch", HOLD)  # so that only the question can tell the page
+        self.change_login()
+        self.submit("crash")
+        self.assert_unsent("crash")
+        self.assertEqual(self.call("ask", "crash"), 500)
+        self.wait_held()
+        self.page.run("proceed()")
+        self.page.wait_text("h3", "^$")
+        self.assertEqual(self.page.text("#unsent span"), "crash")
 
     def test_a_flood_leaves_the_page_time_for_its_user(self):
         self.start_chat()

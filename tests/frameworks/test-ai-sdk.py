@@ -9,7 +9,7 @@ import harness
 import node_package
 import servers
 from chat_case import TwoMachines
-from chat_page import FAIL, HOLD, LAID_OUT, LOSE_RESPONSE, Visitor
+from chat_page import FAIL, HOLD, HOLD_RESPONSE, LAID_OUT, LOSE_RESPONSE, Visitor
 from framework_case import FrameworkCase, main
 from site_case import example
 from support import needs
@@ -273,9 +273,51 @@ class ChatTest(AiChatCase):
         self.page.command("Network.clearBrowserCookies")
         self.ask(2)
         # The page may notice the new login before it sends the question.
-        self.assert_shows("(Ask The conversation has changed.*|Q2 1 2 Ask)")
+        self.assert_shows("(Ask The (login|conversation) has changed.*|Q2 1 2 Ask)")
         if self.page.text("#unsent"):
             self.press_unsent("again")
+        self.assert_shows("Q2 1 2 Ask")
+        self.assertEqual(self.list_conversations(), [["Q1"], ["Q2"]])
+
+    def test_a_slow_check_of_the_login_gives_no_conversation_to_the_next_user(self):
+        self.ask(1)
+        self.assert_shows("Q1 1 Ask")
+        self.wait_readers(self.bus(), 1)
+        self.tamper("watch", HOLD_RESPONSE)
+        self.ask(2)
+        self.wait_held()
+        self.change_login()
+        self.page.run("proceed()")
+        harness.wait_for(lambda: len(self.list_jobs()) == 2, "the second job")
+        self.assertEqual(self.call("list"), [])
+
+    def test_a_repeated_question_is_not_asked_under_a_new_login(self):
+        self.ask(1)
+        self.assert_shows("Q1 1 Ask")
+        self.repeat_a_question_across_a_new_login()
+        self.assert_shows("Ask")
+        self.assertEqual(self.list_conversations(), [["Q1"]])
+        self.assertEqual(self.page.text("#unsent"), "")
+
+    def test_a_new_user_does_not_continue_a_conversation_that_is_still_shown(self):
+        self.ask(1)
+        self.assert_shows("Q1 1 Ask")
+        self.wait_readers(self.bus(), 1)
+        self.page.run(
+            """{ const original = fetch;
+            const gate = new Promise(resolve => window.proceed = resolve);
+            window.fetch = (url, options) =>
+                Promise.resolve(url === '/api/watch' && gate).then(() => original(url, options));
+            }"""
+        )
+        self.change_login()
+        self.ask(2)
+        self.assert_shows("Q1 1 Ask .*The login has changed.*")
+        self.press_unsent("again")
+        self.assert_shows("Q1 1 Ask .*The conversation has changed.*")
+        self.page.run("proceed()")
+        self.assert_shows("Ask The conversation has changed.*")
+        self.press_unsent("again")
         self.assert_shows("Q2 1 2 Ask")
         self.assertEqual(self.list_conversations(), [["Q1"], ["Q2"]])
 

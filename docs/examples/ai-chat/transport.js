@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 // Connects useChat to the back end of docs/streaming.md, and reads the answers from headwayd.
 import { createUIMessageStream } from 'ai';
-import { call } from './public/api.js';
-import { bus, checkLogin, readEvents } from './public/stream.js';
+import { call, user } from './public/api.js';
+import { bus, readEvents } from './public/stream.js';
 
 const LOST = 'The answer is no longer available';
 const INTERRUPTED = 'The answer was interrupted. Some or all of this turn may have run.';
@@ -63,10 +63,14 @@ export class Transport {
   }
 
   async #ask(question) {
-    const busOfMessages = bus;
-    if ((await checkLogin()).bus !== busOfMessages) throw new Error(CHANGED);
-    // With this key, only one question can follow each answer, whichever tabs send one.
-    const answer = await call('ask', question, { 'Idempotency-Key': `after-${this.answer?.id}` });
+    // The page can know of a new login before it has removed the previous conversation.
+    if (bus !== `answers.${user}`) throw new Error(CHANGED);
+    const answer = await call('ask', question, {
+      // Even a fresh question carries the conversation, which no other login must get.
+      'Chat-User': user,
+      // With this key, only one question can follow each answer, whichever tabs send one.
+      'Idempotency-Key': `after-${this.answer?.id}`,
+    });
     if (answer.question !== question) throw new Error(CHANGED);
     this.answer = answer;
   }

@@ -9,6 +9,7 @@ const ignoreClicksBriefly = guardClicks(list);
 const unsent = new Map(); // by key: the question and its row
 const arrivedKeys = new Set();
 let latestSend = Promise.resolve();
+let pendingSends = 0;
 let latestFailedKey;
 let isTyping = false; // whether the user has typed since coming to this window
 
@@ -40,33 +41,42 @@ function addRow(send, question, key) {
   ignoreClicksBriefly();
 }
 
-async function trySending(send, question, key) {
-  const sender = user;
+/**
+ * A question is sent and shown only under the login of its `owner`. A fresh one leaves just as it
+ * is typed, so its cookie tells the owner better than the page, which may have missed a login.
+ */
+async function trySending(send, question, key, { owner, isFresh }) {
+  if (owner !== user) return;
   try {
-    await send(question, key);
+    await send(question, key, isFresh ? {} : { 'Chat-User': owner });
   } catch (error) {
-    if (arrivedKeys.has(key)) return;
-    if (error.isOutage && sender !== user) return; // the question is that of the previous login
+    if (isFresh) owner = error.caller ?? owner;
+    if (owner !== user || arrivedKeys.has(key)) return;
     addRow(send, question, key);
     latestFailedKey = key;
     notify(error.isOutage ? DOUBT : error.message, error.status === 429 ? 'limit' : key);
   }
 }
 
-function enqueue(send, question, key) {
+function enqueue(send, question, key, isFresh = false) {
+  const origin = { owner: user, isFresh };
   forget(key);
   notify('');
+  pendingSends++;
   // Requests that are sent together can overtake each other.
-  latestSend = latestSend.then(() => trySending(send, question, key));
+  latestSend = latestSend
+    .then(() => trySending(send, question, key, origin))
+    .finally(() => pendingSends--);
   document.querySelector('main').scrollTop = 0; // the end of a reversed column
 }
 
-/** Calls `send(question, key)`. A question that is repeated after a failure keeps its key. */
+/** Calls `send(question, key, headers)`. A question that is repeated keeps its key. */
 export function submitQuestion(send) {
   const question = findField().value;
   const failedKey = [...unsent.keys()].find((key) => unsent.get(key).question === question);
+  const key = failedKey ?? crypto.getRandomValues(new Uint32Array(4)).join('-');
   findField().value = '';
-  enqueue(send, question, failedKey ?? crypto.getRandomValues(new Uint32Array(4)).join('-'));
+  enqueue(send, question, key, pendingSends === 0);
 }
 
 /** A question can arrive although its response was lost. The user need not repeat it then. */
