@@ -444,7 +444,11 @@ class PoolerTest(SetupCase):
 
     def test_a_session_pooler_works_although_it_is_full(self) -> None:
         for size in 1, 2:
-            machine = self.single(f"size{size}", self.pooler("session", size)).join()
+            machine = self.single(f"size{size}", self.pooler("session", size))
+            # Checking a full pool takes 1.6 s of the 4 s after which a request gets 503, so on a
+            # busy machine the first request may not outlast the creation of the schema.
+            wait_until(lambda: machine.ask("PUT", "", {"storage": "cluster"})[0] != 503, "the bus")
+            machine.join()
             machine.call("PUT", "/groups/g", {}, 201 if size == 1 else 200)
             machine.post({})
             if size == 2:
