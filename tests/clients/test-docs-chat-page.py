@@ -3,7 +3,6 @@
 """The page of the chat does what its user meant, and says what is happening, with each back end."""
 import json
 import signal
-import time
 
 import chromium
 import harness
@@ -33,6 +32,7 @@ SLOW_DEVICE = """{
 }"""
 
 # Either back end throws an exception for the question "crash".
+DROPPED = "^The login has changed, so a question was not sent. Please ask again.$"
 CRASH = {
     "const unanswered =": "if (question === 'crash') throw new Error(); const unanswered =",
     "unanswered = refresh(user)": "assert question != 'crash'; unanswered = refresh(user)",
@@ -317,6 +317,7 @@ class Scenarios:
         self.change_login()
         self.page.run("proceed()")
         self.page.wait_text("h3", "^(?!1$)")
+        self.wait_words("#unsent, #notice", DROPPED)
         self.submit("3")
         self.assert_shows("Done", 3)
         self.assertEqual(self.list_jobs(), ["1", "3"])
@@ -328,7 +329,18 @@ class Scenarios:
         self.repeat_a_question_across_a_new_login()
         self.page.wait_text("h3", "^(?!Count)")
         self.assertEqual(self.list_jobs(), ["Count to 1"])
-        self.assertEqual(self.page.text("#unsent, #notice").strip(), "")
+        self.wait_words("#unsent, #notice", DROPPED)
+
+    def test_a_new_user_hears_of_a_question_that_was_queued_under_the_old_login(self):
+        self.start_chat()
+        self.hold_question(HOLD_RESPONSE)
+        self.page.wait_text("h3", "^1$")
+        self.change_login()
+        self.type("2", "Enter")
+        self.page.run("proceed()")
+        self.page.wait_text("h3", "^$")
+        self.wait_words("#unsent, #notice", DROPPED)
+        self.assertEqual(self.list_jobs(), ["1"])
 
     def test_a_late_refusal_is_not_shown_to_the_next_user(self):
         self.start_chat()
@@ -550,12 +562,14 @@ class Scenarios:
             filler = f"""printf '{{"topic": "t{size}-%d", "data": "%{size}s"}}' $n"""
             self.shell(f"n=0; while n=$((n + 1)); {filler} | {curl}; do :; done")
         self.submit("Kept")
-        self.wait_words("[role=alert]", "^Too many questions were waiting when you asked[^.]*.$")
+        self.wait_words("[role=alert]", "^Too many questions are waiting")
         self.assert_unsent("Kept")
         n_checks = len(self.page.requests("/api/watch"))
-        time.sleep(1)  # ten periods of the page, of which one may have a check that was due
-        self.assertLessEqual(len(self.page.requests("/api/watch")), n_checks + 1)
+        harness.wait_for(lambda: self.page.requests("/api/watch")[n_checks + 2 :], "three checks")
+        self.assertIn("Too many", self.page.text("#notice"))
         self.shell("headway cancel questions --all")
+        self.wait_words("[role=alert]", "^$")
+        self.assert_unsent("Kept")
         self.press_unsent("again")
         self.assert_states("Waiting")
         self.wait_words("[role=alert], #unsent", "^$")

@@ -295,7 +295,7 @@ class ChatTest(AiChatCase):
         self.ask(1)
         self.assert_shows("Q1 1 Ask")
         self.repeat_a_question_across_a_new_login()
-        self.assert_shows("Ask")
+        self.assert_shows("Ask The login has changed, so a question was not sent.*")
         self.assertEqual(self.list_conversations(), [["Q1"]])
         self.assertEqual(self.page.text("#unsent"), "")
 

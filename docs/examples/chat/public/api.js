@@ -70,6 +70,8 @@ export function notify(text, cause) {
   noticeCause = cause;
 }
 
+export const hasNotice = (cause) => cause === noticeCause;
+
 export function withdrawNotice(cause) {
-  if (cause === noticeCause) notify('');
+  if (hasNotice(cause)) notify('');
 }

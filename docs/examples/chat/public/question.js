@@ -4,6 +4,7 @@ import { notify, user, withdrawNotice } from './api.js';
 import { guardClicks } from './clicks.js';
 
 const DOUBT = 'Your question may not have arrived.';
+const DROPPED = 'The login has changed, so a question was not sent. Please ask again.';
 const list = document.querySelector('#unsent');
 const ignoreClicksBriefly = guardClicks(list);
 const unsent = new Map(); // by key: the question and its row
@@ -46,12 +47,15 @@ function addRow(send, question, key) {
  * is typed, so its cookie tells the owner better than the page, which may have missed a login.
  */
 async function trySending(send, question, key, { owner, isFresh }) {
-  if (owner !== user) return;
+  if (owner !== user) return notify(DROPPED);
   try {
     await send(question, key, isFresh ? {} : { 'Chat-User': owner });
   } catch (error) {
     if (isFresh) owner = error.caller ?? owner;
-    if (owner !== user || arrivedKeys.has(key)) return;
+    if (arrivedKeys.has(key)) return;
+    // The new user may have typed it before the page noticed the login, so it must not just vanish.
+    if (owner !== user && !isFresh) notify(DROPPED);
+    if (owner !== user) return;
     addRow(send, question, key);
     latestFailedKey = key;
     notify(error.isOutage ? DOUBT : error.message, error.status === 429 ? 'limit' : key);

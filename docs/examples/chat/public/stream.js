@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 // Follows the bus of the user who is logged in, through outages and changes of the login.
 import { subscribe } from 'headway-client/browser';
-import { call, pause, watchServer, withdrawNotice } from './api.js';
+import { call, hasNotice, pause, watchServer, withdrawNotice } from './api.js';
 
 const BUSY_MS = 20;
 const failure = document.querySelector('#error');
@@ -16,7 +16,8 @@ export const restart = () => following.abort();
 
 /** Returns the state of the user's bus. This needs nginx, the application and headwayd. */
 export async function checkLogin() {
-  const state = await call('watch');
+  const state = await call('watch', hasNotice('limit') ? 'room' : undefined);
+  if (state.hasRoom) withdrawNotice('limit');
   if (failure.textContent || state.bus !== bus) withdrawNotice('limit'); // the user has a bus now
   failure.textContent = '';
   if (state.bus !== bus) {
@@ -35,7 +36,7 @@ function pauseAfter(error) {
 /** Calls `follow` again whenever it has ended, and `reset` first if the login has changed. */
 export async function followUser({ follow, reset, isWaiting }) {
   onNewLogin = reset;
-  watchServer(isWaiting, checkLogin);
+  watchServer(() => isWaiting() || hasNotice('limit'), checkLogin);
   for (;;) {
     try {
       const state = await checkLogin();
