@@ -31,8 +31,9 @@ SLOW_DEVICE = """{
     };
 }"""
 
-# Either back end throws an exception for the question "crash".
 DROPPED = "^The login has changed, so a question was not sent. Please ask again.$"
+DROPPED_IN_DOUBT = "^The login has changed, and a question may not have arrived.$"
+# Either back end throws an exception for the question "crash".
 CRASH = {
     "const unanswered =": "if (question === 'crash') throw new Error(); const unanswered =",
     "unanswered = refresh(user)": "assert question != 'crash'; unanswered = refresh(user)",
@@ -341,6 +342,28 @@ class Scenarios:
         self.page.wait_text("h3", "^$")
         self.wait_words("#unsent, #notice", DROPPED)
         self.assertEqual(self.list_jobs(), ["1"])
+
+    def test_a_new_user_hears_of_a_question_that_failed_in_an_outage(self):
+        self.start_chat()
+        self.assert_field("")
+        self.tamper("watch", HOLD)  # so that the page misses the login
+        self.change_login()
+        self.tamper("ask", "() => Promise.resolve(new Response('', {status: 502}))")
+        self.type("2", "Enter")
+        self.assert_unsent("2")
+        self.notice_login()
+        self.wait_words("#unsent, #notice", DROPPED_IN_DOUBT)
+
+    def test_a_late_check_does_not_bring_back_the_previous_bus(self):
+        self.start_chat()
+        self.assert_field("")
+        check = "import('/stream.js').then(async page => (await page.checkLogin(), page.bus))"
+        self.tamper("watch", HOLD_RESPONSE)
+        self.page.run(f"void (window.late = {check})")
+        self.wait_held()
+        self.change_login()
+        bus = self.page.run(check)
+        self.assertEqual(self.page.run("proceed(); late"), bus)
 
     def test_a_late_refusal_is_not_shown_to_the_next_user(self):
         self.start_chat()

@@ -5,9 +5,10 @@ import { guardClicks } from './clicks.js';
 
 const DOUBT = 'Your question may not have arrived.';
 const DROPPED = 'The login has changed, so a question was not sent. Please ask again.';
+const DROPPED_IN_DOUBT = 'The login has changed, and a question may not have arrived.';
 const list = document.querySelector('#unsent');
 const ignoreClicksBriefly = guardClicks(list);
-const unsent = new Map(); // by key: the question and its row
+const unsent = new Map(); // by key: the question, its row, and whether its owner is known
 const arrivedKeys = new Set();
 let latestSend = Promise.resolve();
 let pendingSends = 0;
@@ -25,7 +26,7 @@ function forget(key) {
   if (key === latestFailedKey) withdrawNotice('limit');
 }
 
-function addRow(send, question, key) {
+function addRow(send, question, key, hasOwner) {
   const row = document.querySelector('#failed').content.firstElementChild.cloneNode(true);
   row.querySelector('span').textContent = question;
   for (const button of row.querySelectorAll('button')) {
@@ -36,7 +37,7 @@ function addRow(send, question, key) {
       else if (!findField().form.ask.disabled) enqueue(send, question, key);
     };
   }
-  unsent.set(key, { question, row });
+  unsent.set(key, { question, row, hasOwner });
   list.append(row);
   row.scrollIntoView({ block: 'nearest' });
   ignoreClicksBriefly();
@@ -54,9 +55,11 @@ async function trySending(send, question, key, { owner, isFresh }) {
     if (isFresh) owner = error.caller ?? owner;
     if (arrivedKeys.has(key)) return;
     // The new user may have typed it before the page noticed the login, so it must not just vanish.
-    if (owner !== user && !isFresh) notify(DROPPED);
+    const hasOwner = Boolean(error.caller) || !error.isOutage;
+    if (owner !== user && !(isFresh && hasOwner))
+      notify(error.isOutage ? DROPPED_IN_DOUBT : DROPPED);
     if (owner !== user) return;
-    addRow(send, question, key);
+    addRow(send, question, key, hasOwner);
     latestFailedKey = key;
     notify(error.isOutage ? DOUBT : error.message, error.status === 429 ? 'limit' : key);
   }
@@ -93,8 +96,9 @@ document.addEventListener('input', () => (isTyping = true));
 for (const type of ['focus', 'blur']) window.addEventListener(type, () => (isTyping = false));
 
 window.addEventListener('newlogin', () => {
+  const mayBeOfNewUser = unsent.values().some(({ hasOwner }) => !hasOwner);
   for (const key of unsent.keys()) forget(key);
-  notify('');
+  notify(mayBeOfNewUser ? DROPPED_IN_DOUBT : '');
   // The page notices a login with a delay, in which the new user may have begun a question.
   if (!isTyping) findField()?.form.reset();
 });

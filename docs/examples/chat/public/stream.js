@@ -7,6 +7,8 @@ const BUSY_MS = 20;
 const failure = document.querySelector('#error');
 let following = new AbortController();
 let onNewLogin;
+let checkCount = 0;
+let answeredCheck = 0;
 
 /** The name of the user's bus. */
 export let bus;
@@ -16,7 +18,10 @@ export const restart = () => following.abort();
 
 /** Returns the state of the user's bus. This needs nginx, the application and headwayd. */
 export async function checkLogin() {
+  const number = ++checkCount;
   const state = await call('watch', hasNotice('limit') ? 'room' : undefined);
+  if (number < answeredCheck) return checkLogin(); // a late response can name the previous bus
+  answeredCheck = number;
   if (state.hasRoom) withdrawNotice('limit');
   if (failure.textContent || state.bus !== bus) withdrawNotice('limit'); // the user has a bus now
   failure.textContent = '';
