@@ -31,14 +31,19 @@
         - ``ack`` (as): receipts to acknowledge first, as with Ack()
         - ``results`` (a{ss}), since 0.3: receipts to acknowledge first, each with its result as in AckWithResults()
         - ``isolated`` (b), since 0.4: no job can kill this worker, for example because each runs in a process of its own. If it dies, each of its jobs uses an attempt and none becomes suspect
-        - ``until-empty`` (b): return as soon as no job of the group is waiting, running or retrying
+        - ``until-empty`` (b): return as soon as no job of the group is waiting, running or retrying, and then give a verdict
+        - ``baseline`` (s), since 0.12: with ``until-empty``, the one from JoinGroup(), so that the verdict covers the time since then. Without it, it covers only this call
         - ``worker`` (s): any name of 1 to 96 bytes. It declares that the calling connection stays open while the jobs run: if the connection closes, its jobs are delivered again without waiting for their leases to expire. All workers on one connection count as one, because they die together. Omit it with programs such as ``gdbus`` that open a connection for each call
 
         @info has the following keys. Ignore unknown keys.
 
         - ``lost`` (t): the number of jobs lost since the previous reply to any worker
         - ``lost-unknown`` (b): an unknown number of jobs was lost since then
-        - ``empty`` (b): no job of the group is waiting, running or retrying
+        - ``empty`` (b): no job of the group is waiting, running or retrying. With ``until-empty``, the following keys then apply
+        - ``verdict`` (s), since 0.12: ``done``, ``failed``, ``cancelled``, ``lost``, ``replaced`` or ``unmatched``. Treat a missing one as an error
+        - ``message`` (s): explains the verdict to the user
+        - ``failed`` (t): the number of failed jobs, if there are any
+        - ``group-replaced`` (b): the verdict ``replaced`` is about a group, and not about the bus
 
         Errors: ``InvalidName``, ``InvalidOption``, ``QuotaExceeded`` (too many groups, 64 calls of this connection are already waiting, or it does not read its replies), ``NotSupported`` (a ``cluster`` bus with an outdated schema), ``Unavailable``.
     -->
@@ -201,10 +206,10 @@
         DiscardFailed:
         @ids: The event ids of failed jobs. An empty list selects none.
         @options: ``all`` (b) selects every failed job; @ids must then be empty.
-        @count: The number of failed jobs that were found.
+        @count: The number of failed and lost jobs that were discarded.
         @since: 0.2
 
-        Deletes failed jobs. They then count as done.
+        Deletes failed jobs. They then count as cancelled. With ``all``, it also discards the losses of the group and the topics that no group of the bus has taken, so that they fail no later wait.
 
         Errors: ``InvalidOption``.
     -->
@@ -448,7 +453,7 @@
         Cancelled:
         @since: 0.3
 
-        The number of jobs that were cancelled. Changes are not signaled.
+        The number of jobs that were cancelled or discarded. Changes are not signaled.
     -->
     <property name="Cancelled" type="t" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
@@ -508,7 +513,7 @@
         Done:
         @since: 0.2
 
-        The number of jobs that have been acknowledged or discarded. Changes are not signaled.
+        The number of jobs that have been acknowledged. Changes are not signaled.
     -->
     <property name="Done" type="t" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>

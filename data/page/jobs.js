@@ -151,8 +151,7 @@ function extendTrends(reports) {
   trends = new Map(
     reports
       .filter(each => each.jobs)
-      .map(({bus, jobs: {waiting, retrying, ...jobs}}) => {
-        const done = jobs.done - jobs.discarded
+      .map(({bus, jobs: {waiting, retrying, done, ...jobs}}) => {
         const [rounds, time] = [trends.get(bus) ?? [], performance.now()]
         const last = rounds.at(-1) ?? {done, time}
         // The sum falls when a group is deleted, and rounds may arrive in a burst.
@@ -467,10 +466,7 @@ function turnTo(wanted) {
 
 function countTabs(source) {
   const counts = Object.fromEntries(tabs.map(({value}) => [value, source[counterOf(value)] ?? 0]))
-  const {discarded = 0, postponed = 0} = source
-  // Discarded jobs are listed as cancelled, but the counter `done` includes them.
-  counts.done -= discarded
-  counts.cancelled += discarded
+  const {postponed = 0} = source
   counts.all = Object.values(counts).reduce((sum, count) => sum + count)
   counts.retrying -= postponed
   counts.scheduled = postponed + (report.scheduled ?? 0)

@@ -5,7 +5,6 @@
 #include "base/limits.h"
 #include "cli/dbus.h"
 #include "cli/info.h"
-#include "cli/jobs/group-options.h"
 
 #include <glib/gi18n.h>
 #include <string.h>
@@ -48,17 +47,21 @@ parse_number (const HwField *spec, const char *text, guint64 *value, GError **er
          hw_cli_parse_number (spec->key, text, unit, spec->minimum, spec->maximum, value, error);
 }
 
-/* @exists: the bus keeps its size unless one is given. Returns: (transfer full) (nullable): the
- * command line as an a{sv}. */
+/* @exists: the options are for a change, in which the bus keeps its size unless one is given.
+ * Returns: (transfer full) (nullable): the command line as an a{sv}. */
 static GVariant *
 collect_options (const Options *options, gboolean exists, GError **error)
 {
-  g_autoptr (GVariant) queue = g_variant_ref_sink (hw_cli_create_queue_options ());
-  g_autoptr (GVariantDict) dict = g_variant_dict_new (options->is_queue ? queue : NULL);
+  g_autoptr (GVariantDict) dict = g_variant_dict_new (NULL);
   const HwField *spec = hw_bus_option_fields;
 
-  if (exists)
-    g_variant_dict_remove (dict, "keep-bytes");
+  if (options->is_queue && exists)
+    {
+      g_variant_dict_insert (dict, "storage", "s", "persistent");
+      g_variant_dict_insert (dict, "when-full", "s", "refuse");
+    }
+  else if (options->is_queue)
+    g_variant_dict_insert (dict, "queue", "b", TRUE);
   for (gsize i = 0; i < N_BUS_OPTIONS; i++, spec++)
     {
       const char *text = options->texts[i];

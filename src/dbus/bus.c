@@ -16,6 +16,7 @@
 #include "dbus/subscription-view.h"
 #include "dbus/subscription.h"
 #include "dbus/watches.h"
+#include "engine/event/topic.h"
 #include "engine/guards.h"
 #include "engine/requests.h"
 
@@ -263,7 +264,7 @@ handle_set_storage (HwDBusCall *call)
   HwBusOptions options = bus->log->options;
   GError *error = NULL;
 
-  if (hw_bus_options_parse (&options, given, &error))
+  if (hw_bus_options_parse (&options, hw_bus_option_fields, given, &error))
     hw_engine_request_change (call->door->engine, &call->peer->caller, bus, &options,
                               hw_clock_now (), on_done, call);
   else
@@ -325,6 +326,17 @@ clear (HwDBusObject *object)
   g_clear_pointer (&self->outcome.value, g_variant_unref);
 }
 
+static void
+handle_join_group (HwDBusCall *call)
+{
+  g_autofree char *name = hw_dbus_path_to_bus (g_dbus_message_get_path (call->message));
+
+  if (name == NULL || !hw_bus_name_check (name, strlen (name), NULL))
+    hw_dbus_call_reject_path (call);
+  else
+    hw_dbus_operation_serve (call, NULL, NULL);
+}
+
 static const HwDBusMethod methods[] = {
   { "Publish", handle_publish, HW_EVENT_CEILING + PUBLISH_SLACK, TRUE },
   { "PublishMany", handle_publish_many, HW_BATCH_BYTES_MAX + PUBLISH_MANY_SLACK, TRUE },
@@ -342,6 +354,7 @@ static const HwDBusMethod methods[] = {
   { "SetSnapshot", handle_set_snapshot, HW_EVENT_CEILING + PUBLISH_SLACK, TRUE },
   { "SetStorage", handle_set_storage, 0, TRUE },
   { "Close", handle_close, 0, TRUE },
+  { "JoinGroup", handle_join_group, 0, TRUE, TRUE },
   { NULL, handle_operation },
 };
 

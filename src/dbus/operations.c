@@ -6,7 +6,7 @@
 #include "base/clock.h"
 #include "base/names.h"
 #include "dbus/variant.h"
-#include "engine/requests.h"
+#include "engine/join.h"
 
 /* A call that waits for the engine's reply. In rare cases a take then also waits until its peer has
  * read enough earlier replies to make room for the jobs. */
@@ -14,7 +14,8 @@ typedef struct
 {
   HwDBusCall *call; /* owned until it is answered */
   HwOperationId operation;
-  HwBus *bus;           /* owned */
+  HwBus *bus;           /* owned; NULL for a join */
+  char *bus_name;       /* owned */
   char *group;          /* owned, nullable */
   HwDBusReplyFunc func; /* nullable: gets the reply in place of the caller */
   HwReplyTo reply_to;
@@ -45,7 +46,8 @@ pending_free (Pending *self)
   hw_dbus_charge_release (&self->charge);
   hw_dbus_waiter_cancel (&self->waiter);
   g_clear_pointer (&self->taken.items, g_array_unref);
-  g_object_unref (self->bus);
+  g_clear_object (&self->bus);
+  g_free (self->bus_name);
   g_free (self->group);
   g_free (self);
   return call;
@@ -69,8 +71,10 @@ answer (Pending *self, HwReply reply)
   /* No method has the argument `more`; the last page has an empty `next` instead. */
   if (!reply.has_more)
     reply.next = NULL;
+  if (self->operation == HW_OPERATION_PUT_GROUP)
+    reply.baseline = NULL;
   dict =
-    hw_operation_add_paths (self->operation, self->bus->log->name,
+    hw_operation_add_paths (self->operation, self->bus_name,
                             hw_fields_to_dict (operation->reply, &reply, HW_FIELDS_ALL, &tuples));
   if (self->operation == HW_OPERATION_TAKE)
     hw_dbus_call_deliver (pending_free (self),
@@ -274,7 +278,9 @@ ask (HwDBusCall *call, HwBus *bus, const HwRequest *request, HwDBusReplyFunc fun
   *self = (Pending){
     .call = call,
     .operation = request->operation,
-    .bus = g_object_ref (bus),
+    .bus = bus != NULL ? g_object_ref (bus) : NULL,
+    .bus_name = bus != NULL ? g_strdup (bus->log->name)
+                            : hw_dbus_path_to_bus (g_dbus_message_get_path (call->message)),
     .group = g_strdup (request->group),
     .func = func,
     .reply_to = { on_reply, self },
@@ -291,6 +297,12 @@ ask (HwDBusCall *call, HwBus *bus, const HwRequest *request, HwDBusReplyFunc fun
     {
       self->link.data = self;
       g_queue_push_tail_link (&call->door->takes, &self->link);
+    }
+  if (request->operation == HW_OPERATION_JOIN_GROUP)
+    {
+      hw_engine_join (call->door->engine, &call->peer->caller, self->bus_name, request,
+                      hw_clock_now (), &self->reply_to);
+      return;
     }
   if (request->worker != NULL)
     watch_worker (call);

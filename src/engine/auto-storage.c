@@ -80,6 +80,11 @@ hw_auto_storage_start (HwEngine *engine, HwBus *bus, HwInstant now)
   /* The setting keep-bytes still limits the bus, although no room is reserved for it. */
   options.is_capped |= !options.is_unreserved;
   options.is_unreserved = TRUE;
+  options.keeps_backlog = TRUE;
+  /* The move must not delete events. On the disk, each takes one more byte. */
+  options.keep_bytes = MAX (options.keep_bytes, bus->log->ring.bytes + bus->log->ring.length);
+  if (!options.is_capped)
+    options.keep_bytes = MAX (options.keep_bytes, MIN (options.ring_max_bytes, HW_KEEP_BYTES_MAX));
   options.expire_seconds = engine->limits.bus_expire_seconds;
   if (!hw_store_check (engine->store, &options, &error) ||
       !hw_admission_check_change (engine, &system, bus, &options, &error))

@@ -3,6 +3,7 @@
 
 #include "engine/expired.h"
 
+#include "base/error.h"
 #include "engine/admission.h"
 
 /* @latest: (transfer full). */
@@ -95,22 +96,32 @@ hw_expired_note_return (HwEngine *engine,
 }
 
 gboolean
-hw_expired_choose_options (HwEngine *engine,
-                           const HwCaller *caller,
-                           const char *name,
-                           HwBusOptions *options)
+hw_expired_choose_options (
+  HwEngine *engine, const HwCaller *caller, const char *name, HwBusOptions *options, GError **error)
 {
   const HwBusEntry *entry = g_hash_table_lookup (engine->entries, name);
   g_autofree HwBusOptions *former = NULL;
+  gboolean was_queue;
 
-  if (engine->is_shut_down || (entry != NULL && entry->state == HW_BUS_ENTRY_OPEN))
+  if (engine->is_shut_down)
     return FALSE;
-  former = hw_store_dup_expired_options (engine->store, name);
+  /* The store learns the options of a bus only when its close is complete. */
+  if (entry == NULL || entry->state != HW_BUS_ENTRY_OPEN)
+    former = hw_store_dup_expired_options (engine->store, name);
+  else if (entry->bus->is_closing)
+    former = g_memdup2 (entry->bus->log->expired_options, sizeof *former);
   if (former == NULL)
     return FALSE;
+  was_queue = former->when_full == HW_WHEN_FULL_REFUSE;
   /* The limit of one option can depend on another option, so repeat until nothing changes. */
   while (!hw_admission_lower_bus_options (engine, caller, former, NULL))
     continue;
+  if (was_queue &&
+      (former->when_full != HW_WHEN_FULL_REFUSE || former->storage == HW_STORAGE_MEMORY))
+    return HW_REFUSE (error, HW_ERROR_NOT_AUTHORIZED,
+                      "queue \"%s\" was closed, and this caller may not create a queue; run: "
+                      "headway create %s --queue",
+                      name, name);
   if (former->storage == HW_STORAGE_MEMORY)
     former->keep_bytes = engine->limits.bus.keep_bytes;
   *options = hw_admission_complete_options (engine, NULL, former);

@@ -13,11 +13,13 @@ G_BEGIN_DECLS
 /* Closes @bus, which has been unused for too long. */
 void hw_expired_close (HwEngine *engine, HwBus *bus);
 /* Sets @options to the options that the bus @name had when it was closed, lowered to what @caller
- * may ask for. Returns: FALSE if the store remembers no options for that name. */
+ * may ask for. Returns: FALSE if the store remembers no options for that name.
+ * It fails with NOT_AUTHORIZED if the bus was a queue, and could return only as another bus. */
 gboolean hw_expired_choose_options (HwEngine *engine,
                                     const HwCaller *caller,
                                     const char *name,
-                                    HwBusOptions *options);
+                                    HwBusOptions *options,
+                                    GError **error);
 /* Notes that the closed bus @name is created again with @options, and logs the options that differ
  * from its former ones. */
 void hw_expired_note_return (HwEngine *engine,

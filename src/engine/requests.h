@@ -22,13 +22,21 @@ typedef struct
 
 /* Checks the permissions of @caller, serves @request, and replies exactly once, maybe before this
  * returns. @request must have passed the checks of its row in base/operations.c, and is needed only
- * during the call. */
+ * during the call. JOIN_GROUP is served by join.h instead, because its bus need not exist. */
 void hw_engine_request (HwEngine *self,
                         const HwCaller *caller,
                         HwBus *bus,
                         const HwRequest *request,
                         HwInstant now,
                         HwReplyTo *reply_to);
+
+/* FALSE with INVALID_NAME unless @name is valid for a group. */
+gboolean hw_group_name_check (const char *name, GError **error);
+
+/* Completes and checks the options of a group in @request. @options: (out). */
+gboolean hw_request_get_group_options (const HwRequest *request,
+                                       HwGroupOptions *options,
+                                       GError **error);
 
 /* Releases the @jobs (HwLeasedJob) of a take whose reply has not reached the caller. The caller has
  * never seen these jobs, so they do not lose an attempt. */

@@ -7,7 +7,7 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/fields-json.h"
-#include "engine/requests.h"
+#include "engine/join.h"
 #include "http/conditions.h"
 #include "wire/frame.h"
 
@@ -87,7 +87,10 @@ on_reply (const HwReply *reply, const GError *error, gpointer user_data)
 
   if (call->id == HW_OPERATION_PUT_GROUP && !check_put (request, reply, error))
     return;
-  if (reply == NULL)
+  if (call->id == HW_OPERATION_JOIN_GROUP &&
+      g_error_matches (error, HW_ERROR, HW_ERROR_NO_SUCH_BUS))
+    hw_http_request_answer_no_bus (request);
+  else if (reply == NULL)
     hw_http_request_answer_error (request, error);
   else if (fields->key == NULL) /* the reply has no fields */
     hw_http_request_answer (request, 204, NULL);
@@ -127,7 +130,8 @@ serve (HwHttpRequest *request)
   g_autofree char *group = hw_operation_has_group (operation)
                              ? hw_http_request_dup_segment (request, GROUP_SEGMENT)
                              : NULL;
-  HwBus *bus = hw_http_request_lookup (request);
+  gboolean is_join = call->id == HW_OPERATION_JOIN_GROUP;
+  HwBus *bus = is_join ? NULL : hw_http_request_lookup (request);
   /* Owns the strings that `decoded` points to. */
   [[maybe_unused]] g_autoptr (GPtrArray) strings = NULL;
   g_autoptr (GError) error = NULL;
@@ -137,7 +141,7 @@ serve (HwHttpRequest *request)
   const HwField *ignored = call->id == HW_OPERATION_PUT_GROUP ? hw_group_fields : NULL;
   HwJson json;
 
-  if (bus == NULL)
+  if (is_join ? !hw_http_request_check_new_bus (request) : bus == NULL)
     return;
   hw_request_init (&decoded, call->id, group);
   if (call->id == HW_OPERATION_PUT_GROUP)
@@ -157,8 +161,12 @@ serve (HwHttpRequest *request)
    * operation keeps the request alive until the reply. */
   call->reply_to =
     (HwReplyTo){ on_reply, is_long_poll (call) ? request : hw_http_request_ref (request) };
-  hw_engine_request (request->context->engine, &request->caller, bus, &decoded, hw_clock_now (),
-                     &call->reply_to);
+  if (is_join)
+    hw_engine_join (request->context->engine, &request->caller, request->bus_name->str, &decoded,
+                    hw_clock_now (), &call->reply_to);
+  else
+    hw_engine_request (request->context->engine, &request->caller, bus, &decoded, hw_clock_now (),
+                       &call->reply_to);
   hw_http_request_forget_query (request);
 }
 

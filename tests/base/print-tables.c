@@ -80,7 +80,7 @@ main (void)
     const HwField *fields;
   } tables[] = {
     { "bus", hw_bus_fields },
-    { "bus_options", hw_bus_option_fields },
+    { "bus_creation", hw_bus_creation_fields },
     { "counts", hw_group_count_fields },
     { "Publish", hw_publish_fields },
     { "PublishMany", hw_publish_many_fields },

@@ -100,6 +100,8 @@ class DBus(Contract):
                 method, comment = self.load(
                     "Group" if operation["of_group"] else "Bus", operation["name"]
                 )
+                if operation["name"] == "JoinGroup":
+                    comment += self.load("Bus", "CreateGroup")[1]
                 for direction in "in", "out":
                     types = [
                         arg.get("type") for arg in method.findall(f'arg[@direction="{direction}"]')
@@ -113,6 +115,8 @@ class DBus(Contract):
                     field
                     for field in operation["reply"]
                     if field["signature"] and field["key"] not in operation["results"]
+                    # Only the leader of a cluster bus gives this one, to the machine that asks it.
+                    and (operation["name"], field["key"]) != ("CreateGroup", "baseline")
                 ]
                 has_dictionary = bool({"(rest)", "(all)"} & set(operation["results"]))
                 self.check_keys(
@@ -139,7 +143,7 @@ class DBus(Contract):
         # Only D-Bus describes a closed bus. HTTP answers with 404.
         closed = {"key": "closed", "signature": "b"}
         self.check_properties("Bus", [*TABLES["bus"], closed])
-        self.check_keys(self.load("Manager", "CreateBus")[1], TABLES["bus_options"])
+        self.check_keys(self.load("Manager", "CreateBus")[1], TABLES["bus_creation"])
 
     def test_publish(self):
         for method in "Publish", "PublishMany":
@@ -160,7 +164,10 @@ class OpenApi(Contract):
         )
 
     def schema_of(self, message):
-        return self.resolve(message["content"]["application/json"]["schema"])
+        schema = self.resolve(message["content"]["application/json"]["schema"])
+        for part in map(self.resolve, schema.get("allOf", [])):
+            schema = {**schema, "properties": {**part["properties"], **schema["properties"]}}
+        return schema
 
     def check_type(self, field, schema):
         if field["any_json"] or field["signature"] == "a{ss}":
@@ -171,7 +178,7 @@ class OpenApi(Contract):
         self.assertEqual(
             schema["type"], [expected, "null"] if field["nullable"] else expected, field["json"]
         )
-        self.assertEqual(schema.get("enum", []), field["words"], field["json"])
+        self.assertEqual(schema.get("enum", []), [*filter(None, field["words"])], field["json"])
         if field["fields"]:
             self.check_reply(field["fields"], self.resolve(schema["items"]))
         elif schema["type"] == "array":
@@ -287,7 +294,7 @@ class OpenApi(Contract):
     def test_bus(self):
         schemas = self.api["components"]["schemas"]
         # The settings have the defaults of these.
-        self.check_request(TABLES["bus_options"], schemas["BusOptions"], has_defaults=False)
+        self.check_request(TABLES["bus_creation"], schemas["BusOptions"], has_defaults=False)
         self.check_reply(TABLES["bus"], schemas["Bus"], others=["jobs"])
         self.check_reply(TABLES["counts"], schemas["Bus"]["properties"]["jobs"], others=["groups"])
 

@@ -2,7 +2,6 @@
 """A bus that a publish has created moves to the disk with its first group or scheduled event."""
 
 import json
-import subprocess
 
 from cli_case import PATIENCE
 from run_case import RunCase
@@ -62,20 +61,6 @@ class Moving(RunCase):
         self.headway("pub", "b", "t", "{", "--in=1d", status=2)
         self.headway("info", "b", status=1)
 
-    def is_past_close(self, *arguments):
-        """Over HTTP, the command fails as long as the old bus of that name is being closed."""
-        done = subprocess.run(
-            self.command(*arguments),
-            env=self.env,
-            capture_output=True,
-            timeout=3 * PATIENCE,
-            check=False,
-        )
-        if arguments[0].startswith("--http") and b"Closed:" in done.stderr:
-            return False
-        self.assertEqual(done.returncode, 0, done)
-        return True
-
     def test_only_a_request_for_nothing_but_persistence_brings_back_a_closed_queue(self):
         for connection in [], [f"--http={self.unix_url}"]:
             for command, expected in [
@@ -88,7 +73,7 @@ class Moving(RunCase):
                 with self.subTest(connection=connection, command=command):
                     self.headway("create", "b", "--queue", "--keep-bytes=500M")
                     self.headway("close", "b")
-                    self.wait(lambda: self.is_past_close(*connection, *command))
+                    self.headway(*connection, *command)
                     info = self.describe()
                     self.headway("close", "b")
                     self.assertEqual((info.get("whenFull", "drop"), info["keepBytes"]), expected)

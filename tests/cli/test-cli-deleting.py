@@ -20,8 +20,7 @@ class Question(RunCase):
     def fill(self):
         """Makes a new queue with two jobs."""
         self.run_headway("close", "q", status=None)
-        # Only over D-Bus does this wait until the old bus is gone.
-        self.run_headway("group", "create", "q", "g", plain=True)
+        self.headway("group", "create", "q", "g")
         self.headway("pub", "q", "t", "--lines", stdin=b"x\n" * 2)
 
     def answer(self, command, keys, notice="this would delete 2 unfinished jobs"):

@@ -175,7 +175,9 @@ class Jobs(JobCase):
             with self.terminal("wait", "b", status=1) as read_until:
                 read_until("1 waiting")
                 self.restart_daemon(signal.SIGKILL)
-                read_until("may not all be done")
+                read_until("may have lost jobs")
+            self.run_headway("wait", "b", status=1)
+            self.run_headway("group", "discard", "b", "g")
         self.run_headway("wait", "b")
 
 
@@ -238,12 +240,9 @@ class JobsOverHttp(Jobs):
             read_until("waiting")
             self.publish(2)
             self.run_headway("cancel", "b", "2")
-            read_until('job 2 of group "h" was cancelled')
             read_until("4 waiting")
             self.run_headway("cancel", "b", "3", "4")
-            self.assertEqual(
-                read_until('job 4 of group "h" was cancelled').count("was cancelled"), 6
-            )
+            read_until('jobs of group "h" were cancelled')
 
     def test_a_token_that_cannot_wait_hears_what_it_has_published(self):
         self.queue(1)
@@ -612,7 +611,9 @@ class Commands(JobCase):
                     self.run_headway("cancel", "b", "--state=waiting")
                     self.let_go()
                     read_until('of group "g" failed')
-                    self.assertEqual(read_until("cancelled: 2").count("no worker has come"), 1)
+                    self.assertEqual(
+                        read_until("cancelled or discarded").count("no worker has come"), 1
+                    )
                 self.run_headway("close", "b")
                 pathlib.Path(self.folder, "go").unlink()
 
@@ -632,43 +633,33 @@ class Commands(JobCase):
         return waiter.wait_exit(), "\n".join(waiter.err[1:])
 
     def test_wait_tells_unmatched_events_from_lost_ones(self):
-        unmatched = 'headway: no group of bus "b" has had a job for its events; check the patterns and --from'
-        strays = 'headway: no group of bus "b" has taken the waiting events of these topics, so they have not run: other'
-        some = 1, strays
-        none = 1, f"{strays}, t\n{unmatched}"
-        for storage in "--queue", "--storage=memory":
-            for option, outcome in ("t", some), ("typo", none), ("--from=now", none):
-                with self.subTest(storage=storage, option=option):
-                    self.run_headway("create", "b", storage)
-                    self.publish(1, "other")
-                    self.publish(1)
-                    try:
-                        self.assertEqual(self.wait_for_first_worker(option), outcome)
-                        self.assertEqual(
-                            self.run_headway("wait", "b", status=int(outcome is none))[1].split(
-                                "\n"
-                            )[0],
-                            "" if outcome is some else unmatched,
-                        )
-                    finally:
-                        self.run_headway("close", "b")
+        skipped, idle, strays = "events that were waiting", "has had a job", "have not run: "
+        for storage, option, earlier, later in (
+            ("--queue", "t", f"{strays}other;", f"{strays}other;"),
+            ("--queue", "typo", f"{strays}other, t;", f"{strays}other, t;"),
+            ("--queue", "--from=now", skipped, f"{strays}…;"),
+            ("--storage=memory", "t", f"{strays}other;", None),
+            ("--storage=memory", "typo", f"{strays}other, t;", idle),
+            ("--storage=memory", "--from=now", skipped, idle),
+        ):
+            with self.subTest(storage=storage, option=option):
+                self.run_headway("create", "b", storage)
+                self.publish(1, "other")
+                self.publish(1)
+                try:
+                    status, text = self.wait_for_first_worker(option)
+                    self.assertEqual(status, 1)
+                    self.assertIn(earlier, text)
+                    text = self.run_headway("wait", "b", status=int(later is not None))[1]
+                    self.assertIn(later or "", text)
+                finally:
+                    self.run_headway("close", "b")
 
     def test_wait_is_silent_about_a_bus_without_events(self):
         self.publish(1)
         self.run_headway("close", "b")
         self.run_headway("group", "create", "b", "g")
         self.assertEqual(self.run_headway("wait", "b"), ("", ""))
-
-    def test_wait_mentions_events_that_were_dropped_before_it(self):
-        self.run_headway("create", "b", "--ring-size=2")
-        self.publish(5)
-        self.assertEqual(
-            self.wait_for_first_worker(),
-            (
-                0,
-                'headway: bus "b" no longer has its events before id 4, so the new group misses them',
-            ),
-        )
 
     def test_the_script_of_the_manual_keeps_its_input_after_a_failure(self):
         script = re.search(
@@ -757,14 +748,14 @@ class Commands(JobCase):
             self.restart_daemon()
             self.run_headway("group", "delete", "b", "g")
             self.on_terminal.send_signal(signal.SIGCONT)
-            read_until('group "g" was deleted')
+            read_until('a group of bus "b" was deleted')
 
     def test_wait_reports_cancelled_jobs_of_the_group(self):
         self.queue(2)
         with self.terminal("wait", "b") as read_until:
             read_until("2 waiting")
             self.run_headway("cancel", "b", "--all")
-            read_until("cancelled: 2, lost: 0")
+            read_until('jobs of group "g" were cancelled')
 
     def test_an_event_that_no_group_takes(self):
         self.run_headway("create", "b", "--queue")

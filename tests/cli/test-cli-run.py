@@ -115,6 +115,14 @@ class Command(RunCase):
         self.assertEqual({path.stat().st_mode & 0o777 for path in self.files()}, {0o600, 0o700})
         self.assertEqual(os.listdir(f"{self.folder}/headway"), ["run"])
 
+    def test_a_failed_job_that_is_repeated_fails_no_later_wait(self):
+        flag = f"{self.folder}/flag"
+        self.headway("run", "--wait", "--", "test", "-e", flag, status=1)
+        self.headway("wait", "run", status=1)
+        pathlib.Path(flag).touch()
+        self.headway("run", "--again=1", "--wait")
+        self.headway("wait", "run")
+
     def test_what_cannot_work_is_refused_and_creates_nothing(self):
         for arguments, cause in (
             (["nosuchprogram"], "not found"),

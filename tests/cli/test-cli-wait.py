@@ -28,7 +28,7 @@ class Wait(Case):
         waiter = self.start_waiting()
         self.run_headway("work", "q", "mail", "mail", "--until-empty", "--", "true")
         self.assertEqual(waiter.wait_exit(), 1)
-        self.assertRegex(waiter.err[-1], "have not run: backup, export$")
+        self.assertRegex(waiter.err[-1], "have not run: export, backup;")
 
     def test_it_names_an_event_that_came_just_before_the_first_group(self):
         self.publish("mail")
@@ -38,7 +38,7 @@ class Wait(Case):
         self.run_headway("work", "q", "mail", "mail", "--until-empty", "--", "true")
         os.kill(waiter.process.pid, signal.SIGCONT)
         self.assertEqual(waiter.wait_exit(), 1)
-        self.assertRegex(waiter.err[-1], "have not run: export$")
+        self.assertRegex(waiter.err[-1], "have not run: export;")
 
     def test_it_names_an_event_that_has_left_the_bus(self):
         self.run_headway("set", "q", "--storage=memory", "--when-full=drop", "--ring-size=10")
@@ -51,7 +51,7 @@ class Wait(Case):
             self.run_headway("work", "q", "mail", "--until-empty", "--", "true")
         os.kill(waiter.process.pid, signal.SIGCONT)
         self.assertEqual(waiter.wait_exit(), 1)
-        self.assertIn("have not run: export\n", "\n".join(waiter.err) + "\n")
+        self.assertIn("have not run: export;", waiter.err[-1])
 
     def test_it_says_nothing_more_if_all_events_have_run(self):
         self.publish("mail", "export")

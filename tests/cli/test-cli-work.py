@@ -289,8 +289,7 @@ class Work(Case):
         worker = self.hold("--until-empty")
         worker.wait_lines(1)
         self.run_headway("close", "jobs")
-        # Only over D-Bus does this wait until the old bus is gone.
-        self.run_headway("group", "create", "jobs", "g", plain=True)
+        self.run_headway("group", "create", "jobs", "g")
         self.let_go()
         self.assertEqual(worker.wait_exit(), 1)
         worker.wait_error('bus "jobs" was closed')
@@ -440,6 +439,9 @@ class Work(Case):
         self.publish(100, "small")
         out, err = self.drain(bus="small", status=1)
         self.assertIn(f"{100 - len(out.split())} jobs were lost", err)
+        self.assertIn("headway group discard small g", self.drain(bus="small", status=1)[1])
+        self.run_headway("wait", "small", status=1)
+        self.run_headway("group", "discard", "small", "g")
         self.drain(bus="small")
         self.run_headway("wait", "small")
 

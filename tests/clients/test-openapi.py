@@ -205,6 +205,7 @@ VALID = {
     ),
     "createBus": {"path": {"bus": "new"}},
     "putGroup": {"path": {"bus": "putGroup", "group": "new"}},
+    "joinGroup": {"path": {"bus": "joinGroup", "group": "new"}},
     "takeJobs": {"body": {"waitMs": 0, "untilEmpty": True}},
     "advanceScheduled": {"body": {"key": "k"}},
     "cancelScheduled": {"query": {"all": 1}},
@@ -539,6 +540,7 @@ class OpenApiTest(harness.Case):
         self.call("POST", "/bus/{bus}/jobs/retry", {"all": True})
         self.call("POST", "/bus/{bus}/jobs/cancel", {"states": ["waiting"]})
         self.call("PUT", group, self.call("GET", group))
+        self.call("POST", f"{group}/join", {"worker": "w"})
         self.assertEqual(self.call("GET", "/bus/{bus}")["jobs"]["groups"], 1)
         self.call("GET", "/bus/{bus}/groups")
         self.call("DELETE", group)

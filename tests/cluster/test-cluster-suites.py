@@ -40,8 +40,6 @@ LEFT_OUT = {
     "they are about the bus that a command creates": "missing_bus_becomes_a_queue pattern_waits_for_the_bus every "
     "from_now_includes_the_event_that_creates_the_bus "
     "group_create_and_pub_wait_make_a_queue_too",
-    "a cluster bus refuses no topic": "a_queue_refuses_each_line_that_no_group_takes "
-    "a_refused_topic_is_accepted_once_it_has_a_group",
     "the leader refuses such answers sooner": "unread_answers_count_against_their_caller_alone",
     "the limit of a principal is approximate": "publisher_says_why_it_waits",
 }

@@ -438,7 +438,7 @@ class Upgrade011Test(Checks010, Upgrade06Test):
         new.stop()
         with running_release(self.release):
             self.join(self.machine("old"), [*self.buses, "ranked"])
-        self.assert_same_answers()
+        self.assert_same_answers(convert=dict)
         self.assert_priorities_hold()
         self.assert_inbox_has_priorities()
 
@@ -600,6 +600,38 @@ class MixedTest(ExpiryCase):
         writers.wait_for_progress()
         self.assert_has_all((old, new), writers)
         self.assertNotIn("cluster_away", old.daemon.errors())
+
+    def test_as_the_leader_it_serves_workers_but_gives_no_verdict(self):
+        old = self.old_machine().join(whenFull="refuse")
+        old.call("PUT", "/groups/g", {"topics": ["t"]}, 201)
+        new = self.machine("new").join()
+        new.post({}, {"topic": "other"})
+        self.assertEqual(new.call("GET")["leader"], "old")
+        drain = "headway work jobs g --until-empty -- true"
+        for command in drain, "headway wait jobs":
+            self.assertIn("cannot tell whether all jobs are done", new.shell(command, 1))
+        self.assertEqual(new.call("GET", "/groups/g")["done"], 1)
+        old.stop()
+        wait_until(lambda: new.call("GET").get("leader") == "new", "the new leader")
+        new.shell(f"{drain} && headway wait jobs")
+
+    def test_it_takes_over_the_jobs_of_a_new_leader_without_seeing_damage(self):
+        new = self.machine("new").join(whenFull="refuse")
+        new.post({"topic": "other"}, {}, {})
+        new.call("POST", "/groups/g/join", {"topics": ["t"]}, 201)
+        new.call("POST", "/jobs/cancel", {"ids": [2]})
+        old = self.old_machine().join()
+        new.stop()
+        wait_until(lambda: old.call("GET").get("leader") == "old", "the old leader")
+        group = old.call("GET", "/groups/g")
+        self.assertEqual(
+            [group[key] for key in ("waiting", "cancelled", "lostUnknown")], [1, 1, False]
+        )
+        self.assertNotIn("damage", old.daemon.errors())
+        old.stop()
+        new.start()
+        new.join().shell("headway work jobs g --until-empty -- true")
+        self.assertIn("have not run: other", new.shell("headway wait jobs", 1))
 
     def test_it_wakes_and_follows_a_resting_bus(self):
         old, new = self.old_machine().join(), self.machine("new").join()

@@ -34,6 +34,19 @@ def narrow(actual, expected):
     return actual
 
 
+def recount(answer):
+    """Moves the discarded jobs from `done`, where 0.11 counts them, to `cancelled`."""
+    if isinstance(answer, list):
+        return [recount(item) for item in answer]
+    if not isinstance(answer, dict):
+        return answer
+    answer = {key: recount(value) for key, value in answer.items()}
+    for counter, sign in ("done", -1), ("cancelled", 1):
+        if counter in answer:
+            answer[counter] += sign * answer.get("discarded", 0)
+    return answer
+
+
 class ReleaseChecks:
     """For a test case with the member `daemon`."""
 
@@ -54,8 +67,8 @@ class ReleaseChecks:
         self.assertLess(status, 300, (path, answer))
         return answer
 
-    def assert_same_answers(self):
-        for path, expected in self.saved["answers"].items():
+    def assert_same_answers(self, convert=recount):
+        for path, expected in convert(self.saved["answers"]).items():
             self.assertEqual(
                 narrow(self.call("GET", path), expected), narrow(expected, expected), path
             )

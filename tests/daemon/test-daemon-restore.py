@@ -127,6 +127,23 @@ class Restoring(RestoreCase):
         self.launch()
         self.assertEqual(self.read_epoch(), epoch)
 
+    def test_it_fails_only_the_waits_that_were_under_way(self) -> None:
+        self.launch()
+        self.headway("group", "create", "orders", "g")
+        self.headway("backup", str(self.backup))
+        self.headway("pub", "orders", "sold", "1")
+        baseline = self.get("/bus/orders/jobs?wait=0")["baseline"]
+        self.assert_clean(self.daemon)
+        self.restore()
+        self.launch()
+        self.assertEqual(
+            [
+                self.get(f"/bus/orders/jobs?wait=20{rest}")["verdict"]
+                for rest in (f"&baseline={baseline}", "")
+            ],
+            ["replaced", "done"],
+        )
+
     def test_a_backup_with_more_commits_than_the_database_starts_a_new_epoch_too(self) -> None:
         self.prepare()
         shutil.rmtree(self.state)

@@ -529,13 +529,20 @@ class Checks011:
             self.assertEqual(self.take_loss(path), (0, is_told), group)
             self.assert_has(path, lostUnknown=True)
 
+    def test_losses_from_before_the_upgrade_count_as_discarded(self):
+        self.daemon = self.run_daemon()
+        for bus in "losses", self.bus_with_unknown_loss:
+            self.work_off(f"{bus}/groups/untold")
+            answer = self.call("GET", f"{bus}/jobs?group=untold&wait=20")
+            self.assertEqual(answer["verdict"], "done", answer)
+
     def test_a_discarded_job_is_counted_and_cannot_be_retried(self):
         self.daemon = self.run_daemon()
         self.assertEqual(
             self.list_jobs("verdicts"),
             [(1, "cancelled"), (2, "done"), (3, "cancelled"), (4, "failed")],
         )
-        self.assert_has("verdicts/groups/g", done=2, discarded=1, cancelled=1, failed=1)
+        self.assert_has("verdicts/groups/g", done=1, discarded=1, cancelled=2, failed=1)
         self.call("POST", "verdicts/groups/g/failed/retry", {"all": True})
         last_id = self.call("GET", "verdicts")["lastEventId"]
         self.assert_remaining_jobs("verdicts/groups/g", [last_id])

@@ -185,7 +185,16 @@ class GroupTest(Case):
         )
         self.assertEqual(
             self.group.call("Take", "(a{sv})", options(until_empty=True)),
-            ([], {"lost": 0, "lost-unknown": False, "empty": True}),
+            (
+                [],
+                {
+                    "lost": 0,
+                    "lost-unknown": False,
+                    "empty": True,
+                    "verdict": "done",
+                    "message": "all jobs are done",
+                },
+            ),
         )
 
     def test_jobs_are_taken_in_batches_and_settled_from_any_connection(self) -> None:

@@ -198,14 +198,14 @@ test_bus_options (void)
 
   hw_limits_init (&limits);
   options = limits.bus;
-  g_assert_true (hw_bus_options_parse (&options, all, NULL));
+  g_assert_true (hw_bus_options_parse (&options, hw_bus_option_fields, all, NULL));
   g_assert_cmpuint (options.ring_size, ==, 1);
   g_assert_cmpuint (options.ring_max_bytes, ==, 2);
   g_assert_cmpuint (options.max_subscribers, ==, 3);
   g_assert_cmpuint (options.max_queued_bytes, ==, 4);
   g_assert_cmpuint (options.channel_capacity, ==, 5);
   g_assert_cmpuint (options.replay_budget_bytes, ==, 0);
-  g_assert_false (hw_bus_options_parse (&options, bad, &error));
+  g_assert_false (hw_bus_options_parse (&options, hw_bus_option_fields, bad, &error));
   g_assert_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION);
   g_assert_nonnull (strstr (error->message, "ring-size"));
 }

@@ -92,7 +92,7 @@ create (Fixture *f, guint number, const char *text)
   HwBusOptions options = f->t.table->limits.bus;
   g_auto (TestAnswer) answer = { 0 };
 
-  g_assert_true (hw_bus_options_parse (&options, given, NULL));
+  g_assert_true (hw_bus_options_parse (&options, hw_bus_option_fields, given, NULL));
   hw_engine_create (f->t.table, &f->user, name, &options, f->t.now, test_on_ready, &answer);
   g_assert_cmpuint (answer.n_calls, ==, 1);
   return g_steal_pointer (&answer.error);

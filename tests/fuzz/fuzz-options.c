@@ -73,7 +73,7 @@ parse (GVariant *options)
       g_assert_nonnull (error);
     }
   g_free (values.list);
-  hw_bus_options_parse (&bus, options, &bus_error);
+  hw_bus_options_parse (&bus, hw_bus_option_fields, options, &bus_error);
 }
 
 int

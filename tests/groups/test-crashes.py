@@ -176,7 +176,7 @@ class DiscardTest(JobsCase):
         for _ in range(2):
             for counts in self.call("GET", G), self.call("GET", "b")["jobs"]:
                 self.assertEqual(
-                    (counts["done"], counts["discarded"], counts["cancelled"]), (3, 2, 0)
+                    (counts["done"], counts["discarded"], counts["cancelled"]), (1, 2, 2)
                 )
             self.assertEqual(self.metric("headway_group_jobs_discarded_total"), 2)
             self.restart(is_crash)

@@ -238,7 +238,8 @@ test_dead_letters_by_page_and_id (void)
   /* A late ack removes a dead letter too. */
   test_ack (&m, G, &result.jobs[0]);
   g_assert_cmpuint (test_count (&m, G).failed, ==, 2);
-  g_assert_cmpuint (test_count (&m, G).done, ==, 2);
+  g_assert_cmpuint (test_count (&m, G).done, ==, 1);
+  g_assert_cmpuint (test_count (&m, G).cancelled, ==, 1);
 }
 
 static void

@@ -292,7 +292,7 @@ class StoreTest(LimitsCase):
             self.assertEqual([each["data"] for each in self.work(group)], texts[2:])
             self.settle(group, "ack", [retrying[name]])
             self.call("POST", f"{group}/failed/discard", {"all": True})
-            self.assert_counts(group, done=3)
+            self.assert_counts(group, done=2, cancelled=1)
         # The next cleanup is 20 s away, and a restart brings it forward.
         if not IS_LONG:
             self.restart()
@@ -680,7 +680,7 @@ class FailingDiskTest(LimitsCase):
         for action, ids in ("retry", [1, 3]), ("discard", [2, 4]):
             self.call("POST", f"b/groups/g/failed/{action}", {"ids": ids})
         self.restart(is_crash=True)
-        self.assert_counts("b/groups/g", waiting=2, done=2)
+        self.assert_counts("b/groups/g", waiting=2, cancelled=2)
 
     @contextlib.contextmanager
     def events_become_due(self):
@@ -995,7 +995,7 @@ class MoveTest(LimitsCase):
                 )
             move.result()
         self.restart()
-        self.assert_counts("b/groups/g", failed=10_000, done=10_000)
+        self.assert_counts("b/groups/g", failed=10_000, cancelled=10_000)
         self.assert_counts("b/groups/h", failed=20_000)
 
     def test_held_jobs_values_and_keys_move_in_several_commits_also_after_a_failure(self):
@@ -1063,7 +1063,7 @@ class MoveTest(LimitsCase):
             self.settle("b/groups/g", "ack", jobs)
             self.restart()
             move.result()
-        self.assert_counts("b/groups/g", waiting=29_890, done=110)
+        self.assert_counts("b/groups/g", waiting=29_890, done=100, cancelled=10)
 
     def test_all_scheduled_events_move_also_after_a_failure(self):
         self.begin()
@@ -1084,7 +1084,7 @@ class MoveTest(LimitsCase):
         wait_until(lambda: self.ask("PATCH", "b", DURABLE)[0] == 200, "the move")
         self.restart(is_crash=True)
         self.assert_counts("b/groups/g", failed=20_000)
-        self.assert_counts("b/groups/h", done=20_000)
+        self.assert_counts("b/groups/h", cancelled=20_000)
 
 
 @long(also_small=True)
@@ -1219,8 +1219,9 @@ class UpgradeTest(LimitsCase):
                 {"count": self.N_FAILED},
             )
         self.restart()
-        self.assert_counts("jobs/groups/a", done=self.N_JOBS - 1, inFlight=1)
-        self.assert_counts("jobs/groups/b", done=self.N_JOBS)
+        n_done = self.N_JOBS - self.N_FAILED
+        self.assert_counts("jobs/groups/a", done=n_done - 1, cancelled=self.N_FAILED, inFlight=1)
+        self.assert_counts("jobs/groups/b", done=n_done, cancelled=self.N_FAILED)
         self.assert_accepts_publishes("news")
         self.assert_accepts_publishes("jobs")
 

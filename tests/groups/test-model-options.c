@@ -335,10 +335,10 @@ check_counters (Model *self)
   g_assert_cmpuint (info.counts.in_flight, ==, self->counts[HW_STATUS_RUNNING]);
   g_assert_cmpuint (info.counts.waiting + info.counts.retrying, ==,
                     self->counts[HW_STATUS_WAITING]);
-  g_assert_cmpuint (info.counts.done, ==, self->counts[HW_STATUS_DONE] + self->n_discarded);
+  g_assert_cmpuint (info.counts.done, ==, self->counts[HW_STATUS_DONE]);
+  g_assert_cmpuint (info.counts.discarded, ==, self->n_discarded);
   g_assert_cmpuint (info.counts.failed, ==, self->counts[HW_STATUS_FAILED]);
-  g_assert_cmpuint (info.counts.cancelled, ==,
-                    self->counts[HW_STATUS_CANCELLED] - self->n_discarded);
+  g_assert_cmpuint (info.counts.cancelled, ==, self->counts[HW_STATUS_CANCELLED]);
   g_assert_cmpuint (info.counts.lost + info.n_dropped_reports, ==, 0);
   g_assert_false (info.counts.lost_unknown);
 }

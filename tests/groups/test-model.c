@@ -620,7 +620,7 @@ drain (Model *self, guint group)
 }
 
 /* Marks go with their events, so only the chunks from the first kept event on are left. A group
- * that has discarded a job also has the record of that counter. */
+ * also has the record of its setbacks, and that of its discarded jobs if there are any. */
 static guint
 count_marks (Model *self)
 {
@@ -635,7 +635,7 @@ count_marks (Model *self)
 
       g_assert_true (first == NULL ||
                      first->number + HW_FINISHED_CHUNK_IDS > hw_groups_get_first_kept (groups));
-      n += (guint) g_tree_nnodes (marks) + (group->counters->n_discarded > 0);
+      n += (guint) g_tree_nnodes (marks) + (group->counters->n_discarded > 0) + 1;
     }
   return n;
 }

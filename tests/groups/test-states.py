@@ -149,7 +149,7 @@ class CancelTest(JobsCase):
         self.assertEqual(
             [self.cancel(all=True), self.cancel(ids=[1]), self.cancel(states=["failed"])], [0, 1, 1]
         )
-        self.assertEqual((self.states(1, 2), self.counts(G)), (["cancelled"] * 2, {"done": 2}))
+        self.assertEqual((self.states(1, 2), self.counts(G)), (["cancelled"] * 2, {"cancelled": 2}))
 
     def test_a_failed_commit_says_that_the_outcome_is_unknown(self):
         self.begin_jobs("a")

@@ -107,7 +107,8 @@ class RouteTest(GroupCase):
             ("retry", {"all": True}, 3),
         ):
             self.assertEqual(self.ask("POST", f"{GROUP}/failed/{action}", body), {"count": count})
-        self.assert_counts(waiting=3, done=1)
+        self.assert_counts(waiting=3)
+        self.assertEqual(self.ask("GET", GROUP)["cancelled"], 1)
 
     def test_bad_requests_name_the_cause_and_change_nothing(self):
         self.ask("POST", f"{GROUP}/take", status=404)

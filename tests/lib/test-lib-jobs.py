@@ -105,7 +105,7 @@ class Jobs(Case):
             for job in Headway.Worker(client=client, bus='b', group='new', newest_only=True, until_empty=True):
                 with job: print(job.event.id)"""
         )
-        self.assertEqual(self.output(program), ["3"])
+        self.assertEqual(self.output(program, advice="beside|will run"), ["3"])
 
     def test_gjs_handles_a_cancellation_in_its_main_loop(self):
         program = self.gjs(

@@ -213,6 +213,7 @@ VARYING = [
     ),
     (r".*/oldest-waiting-ms", lambda age: "an age"),
     (r".*/(spare-jobs|backlog-bytes)", lambda room: "an amount"),
+    (r".*/baseline", len),
     (r".*/blocked", lambda cause: cause.replace("no-worker", "")),
     (
         r".*/(epoch|position)",
@@ -650,6 +651,9 @@ def groups(run, client):
         client.create_group("b", name, None)
     for name, given in each_option(GROUP_OPTIONS):
         client.create_group("b", name, given)
+    for bus, name in ("joined", "g"), ("joined", "g"), ("joined", "h"), ("joined", "a b"):
+        client.join_group(bus, name, None)
+    client.join_group("foreign", "g", options(topics=V("as", ["x.*"])))
 
 
 def jobs(run, client):
@@ -771,7 +775,7 @@ def workers(run, client):
         worker.flush()
         worker.close()
     for bus in "missing", "a.b-c_d~", "x" * 255, *BAD_NAMES:
-        worker, ends = Headway.Worker(client=client.target, bus=bus, group="g"), []
+        worker, ends = Headway.Worker(client=client.target, bus=bus, group="g", from_now=True), []
         worker.connect("closed", lambda _, error: ends.append(error))
         worker.next_async(None, None)
         wait(lambda: ends or worker.awaited)

@@ -11,6 +11,10 @@ from timing import stretched
 PRELUDE = """
             def worker(**options): return Headway.Worker(client=client, bus='b', group='g', **options)
             def counts(*names): return [client.describe_group('b', 'g')[name] for name in names]
+            def drain(jobs):
+                try: yield from jobs
+                except Headway.Error as error: assert 'failed' in error.message, error
+                else: assert False, 'no job has failed'
             def jobs(n): client.publish_events('b', [Headway.Event(topic='t', data=i) for i in range(1, n + 1)])"""
 
 
@@ -30,7 +34,7 @@ class Workers(Case):
             """
             jobs(6)
             seen = []
-            for job in worker(until_empty=True, attempts=2, retry_ms=1):
+            for job in drain(worker(until_empty=True, attempts=2, retry_ms=1)):
                 seen.append((job.event.json, job.attempt))
                 if job.event.json == 2: job.nack('try \\U0001f600')
                 if job.event.json == 3: job.fail('never')
@@ -106,9 +110,11 @@ class Workers(Case):
                     if job.event.json == 3: 1 / 0
                     raise
             async def main():
-                async for job in worker(attempts=1, until_empty=True):
-                    with job: handle(job)
-            for run in (lambda: asyncio.run(main())), lambda: exec('for job in worker(until_empty=True):\\n with job: handle(job)'):
+                try:
+                    async for job in worker(attempts=1, until_empty=True):
+                        with job: handle(job)
+                except Headway.Error as error: assert '4 jobs have failed' in error.message, error
+            for run in (lambda: asyncio.run(main())), lambda: exec('for job in drain(worker(until_empty=True)):\\n with job: handle(job)'):
                 alive = weakref.WeakSet()
                 jobs(4); run(); print(len(alive))
             for job in client.list_failed('b', 'g', 4): print(job.reason)"""
@@ -437,7 +443,7 @@ class Workers(Case):
     def test_a_worker_waits_for_its_bus_and_ends_with_it(self):
         program = self.script(
             """
-            one = Headway.Worker(client=client, bus='later', group='g')
+            one = Headway.Worker(client=client, bus='later', group='g', patterns=['t'])
             one.connect('notify::awaited', lambda *_: print(one.awaited))
             for job in one:
                 with job: print(job.event.json)"""
@@ -487,13 +493,20 @@ class Workers(Case):
             """
             await client.publish_async('b', 't', {n: 1});
             client.publish('b', 't', {n: 2});
-            for await (const job of new Headway.Worker({client, bus: 'b', group: 'g', untilEmpty: true, attempts: 1}))
-                job.event.json.n === 1 ? job.ack() : job.nack(new Error('no', {cause: new AggregateError([7, new RangeError('r')])}));
+            try {
+                for await (const job of new Headway.Worker({client, bus: 'b', group: 'g', untilEmpty: true, attempts: 1}))
+                    job.event.json.n === 1 ? job.ack() : job.nack(new Error('no', {cause: new AggregateError([7, new RangeError('r')])}));
+            } catch (error) {
+                print(error.message.split(';')[0]);
+            }
             print((await client.list_failed_async('b', 'g', 0)).map(job => job.reason).join());"""
         )
         self.assertEqual(
             self.output(program),
-            ["Error: no; caused by AggregateError; caused by 7; caused by RangeError: r"],
+            [
+                "1 job has failed",
+                "Error: no; caused by AggregateError; caused by 7; caused by RangeError: r",
+            ],
         )
 
 

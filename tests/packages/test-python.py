@@ -253,7 +253,7 @@ class Calls(Case):
         self.assertEqual(self.refusal(self.client.wait, "q", 1).state, "cancelled")
         self.assertEqual(self.count_failed(lambda job: 6 // (job.data - 2)), 1)
         self.assertEqual(self.refusal(self.client.wait_until_empty, "q").count, 1)
-        with self.assertRaisesRegex(headway.JobFailed, '1 job of bus "q" has failed'):
+        with self.assertRaisesRegex(headway.JobFailed, '1 job has failed; "headway jobs q"'):
             asyncio.run(headway.AsyncClient().wait_until_empty("q", group="g"))
         self.assertIn("ZeroDivisionError", self.refusal(self.client.wait, "q", 2).reason)
         self.assertEqual(
@@ -1161,7 +1161,7 @@ class Workers(Case):
             return "result"
 
         self.queue("wait", "thread", "unaware")
-        with self.assertLogs("headway"):
+        with self.assertLogs("headway"), self.assertRaisesRegex(headway.JobFailed, "cancelled"):
             self.client.work("q", "g", handle, concurrency=3, until_empty=True)
         self.assertEqual(
             [self.job(n)["state"] for n in (1, 2, 3)], ["cancelled", "cancelled", "done"]
@@ -1179,7 +1179,7 @@ class Workers(Case):
             await (swallow() if job.data == "itself" else asyncio.create_task(swallow()))
 
         self.queue("itself", "in a task")
-        with self.assertLogs("headway"):
+        with self.assertLogs("headway"), self.assertRaisesRegex(headway.JobFailed, "cancelled"):
             asyncio.run(
                 headway.AsyncClient().work("q", "g", handle, concurrency=2, until_empty=True)
             )
@@ -1197,10 +1197,13 @@ class Workers(Case):
         self.client.create_bus("q", queue=True)
         absent = 404, {}, '{"code": "session_not_found", "error": "absent"}'
         for start in None, "oldest":
-            self.proxy.spoil("GET /bus/q ", absent)
+            self.proxy.spoil("/join ", absent)
             with self.assertLogs("headway"):
                 client.work("q", "g", print, topics=["t"], from_=start, until_empty=True)
-        self.assertEqual([put.body.get("from") for put in self.proxy.seen("PUT")], [None, "oldest"])
+        self.assertEqual(
+            [(join.body.get("from"), join.body["awaited"]) for join in self.proxy.seen("/join")],
+            [(None, False), (None, True), ("oldest", False), ("oldest", True)],
+        )
 
     def test_a_worker_from_now_gets_all_events_of_a_bus_that_it_awaited(self):
         with concurrent.futures.ThreadPoolExecutor() as pool, self.assertLogs("headway") as logs:

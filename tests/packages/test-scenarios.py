@@ -1013,7 +1013,7 @@ class Scenarios(rig.Case):
         for _ in "this run", "an earlier run":
             error = driver.error(driver.work(untilEmpty=True))
             self.assertEqual(error["code"], "job_failed")
-            self.assertIn('2 jobs of bus "q" have failed', error["message"])
+            self.assertIn('2 jobs have failed; "headway jobs q"', error["message"])
         driver.value(driver.work(bus="other", untilEmpty=True))
 
     @uses("package")
@@ -1069,12 +1069,12 @@ class Scenarios(rig.Case):
         self.assertEqual(self.drain_across_replacement(GROUP, **{"from": "now"}), "jobs_lost")
 
     @uses("package")
-    def test_until_empty_fails_when_the_bus_is_closed_before_the_last_check(self):
-        self.queue({})
-        answer = json.dumps({"code": "session_not_found", "error": "no such bus"})
-        self.proxy.spoil(f"GET {GROUP} ", (404, {"Content-Type": "application/json"}, answer))
+    def test_until_empty_fails_without_a_verdict(self):
+        self.queue()
+        answer = json.dumps({"jobs": [], "lost": 0, "empty": True})
+        self.proxy.spoil("/take ", (200, {"Content-Type": "application/json"}, answer))
         driver = self.drive()
-        self.assertEqual(driver.error(driver.work(untilEmpty=True))["code"], "closed")
+        self.assertEqual(driver.error(driver.work(untilEmpty=True))["code"], "not_supported")
 
     @uses("package")
     def test_until_empty_fails_when_jobs_were_lost(self):
@@ -1083,7 +1083,9 @@ class Scenarios(rig.Case):
         for _ in range(30):
             self.post({"padding": "x" * 10000})
         driver = self.drive()
-        self.assertEqual(driver.error(driver.work(untilEmpty=True))["code"], "jobs_lost")
+        for _ in range(2):
+            self.assertEqual(driver.error(driver.work(untilEmpty=True))["code"], "jobs_lost")
+        self.daemon.call("POST", f"{GROUP}/failed/discard", {"all": True})
         driver.value(driver.work(untilEmpty=True))
 
     # The queue and the group of a worker

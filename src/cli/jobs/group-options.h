@@ -40,23 +40,12 @@ GVariant *hw_cli_group_options_collect (const HwCliGroupOptions *self,
                                         char **patterns,
                                         GError **error);
 
-/* Returns: (transfer floating): the bus options that `create --queue` stands for. */
-GVariant *hw_cli_create_queue_options (void);
-
 /* Creates @bus as a queue if it is missing. A lack of permission is not an error here, and is left
  * for the caller's next request to report. */
 gboolean hw_cli_ensure_queue (HeadwayClient *client, const char *bus, GError **error);
-/* Prepares @bus for the creation of @group. Creates a missing bus as a queue, unless @options have
- * patterns or start from now. If the group is new, tells the user which events it misses and which
- * groups exist already. */
-gboolean hw_cli_group_prepare_bus (
+/* Joins @group, and prints the warnings of headwayd. Returns: (transfer full) (nullable). */
+GVariant *hw_cli_group_join (
   HeadwayClient *client, const char *bus, const char *group, GVariant *options, GError **error);
-
-/* Returns: how many events the bus with the description @info has dropped; 0 for a queue. */
-guint64 hw_cli_group_count_dropped (GVariant *info);
-/* If the bus with the description @info has dropped events, reports on standard error that a new
- * group misses them. */
-void hw_cli_group_say_dropped (const char *bus, GVariant *info);
 
 /* Lists the groups of @bus in order to print a hint. This gives up after a second, because a hint
  * must not wait for a cluster bus that has no leader. Returns: (transfer full) (nullable): NULL

@@ -90,8 +90,12 @@ format_oldest (GVariant *group)
 static void
 append_rare_counts (GString *text, GVariant *group)
 {
-  if (hw_cli_dbus_get_number (group, "cancelled") > 0)
-    g_string_append_printf (text, _ (", %s cancelled"), COUNT ("cancelled"));
+  /* The counter `cancelled` includes the discarded jobs, which are shown apart. */
+  gint64 n_cancelled = (gint64) (hw_cli_dbus_get_number (group, "cancelled") -
+                                 hw_cli_dbus_get_number (group, "discarded"));
+
+  if (n_cancelled > 0)
+    g_string_append_printf (text, _ (", %s cancelled"), HW_CLI_NUMBER ((guint64) n_cancelled));
   if (hw_cli_dbus_get_number (group, "postponed") > 0)
     g_string_append_printf (text, _ (", %s postponed"), COUNT ("postponed"));
   if (hw_cli_dbus_get_number (group, "discarded") > 0)
@@ -169,15 +173,6 @@ hw_cli_groups_dup_missing (const char *bus, GVariant *job)
     return NULL;
   return g_strdup_printf (
     _ ("no worker has come to bus \"%s\" yet; start one with \"headway work\""), bus);
-}
-
-void
-hw_cli_groups_say_failed (const char *bus, guint64 n_jobs)
-{
-  if (n_jobs > 0)
-    hw_cli_say (g_dngettext (NULL, "%s job has failed; \"headway jobs %s\" shows it",
-                             "%s jobs have failed; \"headway jobs %s\" shows them", n_jobs),
-                HW_CLI_NUMBER (n_jobs), bus);
 }
 
 void
@@ -287,8 +282,7 @@ hw_cli_groups_say_deleted (guint64 n_jobs)
 
 #define N_COLUMNS 10
 
-/* The names are aligned left and the numbers right. The last column is free text. headwayd
- * counts discarded jobs as done, but the column DONE leaves them out. */
+/* The names are aligned left and the numbers right. The last column is free text. */
 static void
 append_table (GVariant *groups, gboolean has_bus, GString *table)
 {
@@ -309,9 +303,7 @@ append_table (GVariant *groups, gboolean has_bus, GString *table)
                                g_strdup (COUNT ("waiting")),
                                g_strdup (COUNT ("in-flight")),
                                g_strdup (COUNT ("retrying")),
-                               g_strdup (
-                                 HW_CLI_NUMBER (hw_cli_dbus_get_number (group, "done") -
-                                                hw_cli_dbus_get_number (group, "discarded"))),
+                               g_strdup (COUNT ("done")),
                                g_strdup (COUNT ("failed")),
                                format_lost (group),
                                format_oldest (group),
@@ -422,9 +414,9 @@ put_group (const Request *request, const char *name, GVariant *options, gboolean
 {
   g_autoptr (GError) error = NULL;
   g_autoptr (GVariant) group =
-    (is_new ? headway_client_create_group : headway_client_change_group) (request->client,
-                                                                          request->bus, name,
-                                                                          options, NULL, &error);
+    is_new
+      ? hw_cli_group_join (request->client, request->bus, name, options, &error)
+      : headway_client_change_group (request->client, request->bus, name, options, NULL, &error);
   g_autoptr (GString) json = g_string_new (NULL);
 
   if (group == NULL)
@@ -442,8 +434,7 @@ configure_group (const Request *request, gboolean is_new)
   g_autoptr (GVariant) options =
     hw_cli_group_options_collect (&request->options, request->group, request->words + 3, &error);
 
-  if (options == NULL || (is_new && !hw_cli_group_prepare_bus (request->client, request->bus,
-                                                               request->group, options, &error)))
+  if (options == NULL)
     return hw_cli_fail (error);
   hw_cli_explain_patterns (request->words + 3);
   return put_group (request, request->group, options, is_new);

@@ -18,8 +18,6 @@ char *hw_cli_groups_dup_obstacles (GVariant *groups, const char *name);
 /* Returns: (transfer full) (nullable): a hint to start a worker if @job, (nullable), is waiting
  * because @bus has no group yet, and otherwise NULL. */
 char *hw_cli_groups_dup_missing (const char *bus, GVariant *job);
-/* Reports on standard error that @bus has @n_jobs failed jobs, unless the number is 0. */
-void hw_cli_groups_say_failed (const char *bus, guint64 n_jobs);
 /* Explains on standard error that a retry skips jobs that newer ones have replaced, if the group
  * @name has --newest-only. If @name is NULL, any group of @bus counts. */
 void hw_cli_groups_say_replaced (HeadwayClient *client, const char *bus, const char *name);

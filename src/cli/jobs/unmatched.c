@@ -24,9 +24,7 @@ hw_cli_list_queue_groups (HwCli *cli, const char *bus)
   if (g_strcmp0 (when_full, "refuse") == 0 &&
       (!is_in_cluster || g_variant_lookup (info, "leader", "&s", NULL)))
     groups = hw_cli_peek_groups (hw_cli_get_client (cli), bus);
-  if (groups == NULL || g_variant_n_children (groups) == 0)
-    return NULL;
-  return g_variant_ref_sink (g_variant_new ("(b@*)", is_in_cluster, groups));
+  return groups != NULL && g_variant_n_children (groups) > 0 ? g_steal_pointer (&groups) : NULL;
 }
 
 static gboolean
@@ -41,8 +39,9 @@ takes (GVariant *group, const char *topic, const char *type)
          (type == NULL || types == NULL || *types == NULL || g_strv_contains (types, type));
 }
 
-gboolean
-hw_cli_groups_take (GVariant *groups, const char *topic, const char *type)
+/* @type: (nullable): NULL compares only the topic. */
+static gboolean
+groups_take (GVariant *groups, const char *topic, const char *type)
 {
   for (gsize i = 0; i < g_variant_n_children (groups); i++)
     {
@@ -75,16 +74,9 @@ hw_cli_warn_if_unmatched (HwCli *cli, const char *bus, GVariant **groups, Headwa
     headway_event_get_event_type (event) != NULL ? headway_event_get_event_type (event) : "message";
   const char *topic =
     headway_event_get_topic (event) != NULL ? headway_event_get_topic (event) : type;
-  g_autoptr (GVariant) list = NULL;
-  gboolean is_in_cluster;
 
-  if (*groups == NULL)
-    return;
-  g_variant_get (*groups, "(b@*)", &is_in_cluster, &list);
-  if (hw_cli_groups_take (list, topic, type))
-    return;
-  /* A local queue refuses such a topic, so the caller gets an error instead. */
-  if (!is_in_cluster && !hw_cli_groups_take (list, topic, NULL))
+  /* A queue refuses a topic that no group takes, so the caller gets an error instead. */
+  if (*groups == NULL || groups_take (*groups, topic, type) || !groups_take (*groups, topic, NULL))
     return;
   if (sees_all_groups (cli, bus))
     hw_cli_say (_ ("no group of queue \"%s\" takes the topic \"%s\" with the type \"%s\", so such "

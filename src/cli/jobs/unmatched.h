@@ -1,19 +1,16 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* Warns of events that no group takes. A queue accepts an event whose type no group selects, and a
- * queue in a cluster also accepts any topic. Such an event never becomes a job, so `headway pub`
- * warns of it, once, if the caller can see all groups. */
+/* Warns of events that no group takes. A queue accepts an event whose type no group selects. Such
+ * an event never becomes a job, so `headway pub` warns of it, once, if the caller can see all
+ * groups. */
 #pragma once
 
 #include "cli/cli.h"
 
 G_BEGIN_DECLS
 
-/* Returns: (transfer full) (nullable): a pair of whether @bus is a cluster bus and its groups, or
- * NULL unless it is a queue that has groups. */
+/* Returns: (transfer full) (nullable): the groups of @bus; NULL unless it is a queue that has
+ * some. */
 GVariant *hw_cli_list_queue_groups (HwCli *cli, const char *bus);
-/* Whether an event with @topic and @type matches the filter of one of @groups.
- * @type: (nullable): NULL compares only the topic. */
-gboolean hw_cli_groups_take (GVariant *groups, const char *topic, const char *type);
 /* Warns if none of @groups takes @event. @groups: (inout) (nullable): the result of
  * hw_cli_list_queue_groups(). It is freed and set to NULL at the first such event, so that there is
  * only one warning. */

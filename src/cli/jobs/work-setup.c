@@ -97,9 +97,8 @@ static gboolean
 create_group (HeadwayClient *client, const HwCliWorkOptions *options, GError **error)
 {
   g_autoptr (GError) refusal = NULL;
-  g_autoptr (GVariant) group =
-    headway_client_create_group (client, options->words[0], options->words[1],
-                                 options->group_options, NULL, &refusal);
+  g_autoptr (GVariant) group = hw_cli_group_join (client, options->words[0], options->words[1],
+                                                  options->group_options, &refusal);
 
   if (g_error_matches (refusal, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_BUS))
     hw_cli_say_awaited (options->words[0]);
@@ -163,9 +162,7 @@ install (HwCli *cli, const HwCliWorkOptions *options, const char *name, const ch
   hw_cli_explain_patterns (options->words + 2);
   if (!hw_cli_unit_check_manager (&error))
     return fail_with_alternative (error);
-  if (!hw_cli_group_prepare_bus (client, options->words[0], options->words[1],
-                                 options->group_options, &error) ||
-      !create_group (client, options, &error))
+  if (!create_group (client, options, &error))
     return hw_cli_fail (error);
   if (!hw_cli_unit_install (name, text, notice, &error))
     return cli->use_system ? fail_with_alternative (error) : hw_cli_fail (error);

@@ -128,9 +128,11 @@ void
 hw_group_delete_head (HwGroup *self)
 {
   hw_group_delete_named (self, g_strdup ("head"));
-  if (has_records (self))
-    g_ptr_array_add (self->groups->flushes->obsolete,
-                     g_strconcat (self->name, HW_MORE_RECORD, NULL));
+  if (!has_records (self))
+    return;
+  g_ptr_array_add (self->groups->flushes->obsolete, g_strconcat (self->name, HW_MORE_RECORD, NULL));
+  g_ptr_array_add (self->groups->flushes->obsolete,
+                   g_strconcat (self->name, HW_SETBACKS_RECORD, NULL));
 }
 
 /* The store may delete an event only in the commit that records its jobs as finished. The range is

@@ -4,6 +4,7 @@
 #include "engine/groups/counters.h"
 
 #include "engine/groups/changes.h"
+#include "engine/groups/setbacks.h"
 
 #define LOG_INTERVAL_US ((gint64) 60 * G_USEC_PER_SEC)
 
@@ -39,13 +40,25 @@ hw_group_add_count (HwGroup *self, HwJobState state, gint64 n)
   if (state == HW_JOB_DONE)
     hw_metrics_add (self->groups->metrics, HW_METRIC_JOBS_DONE, n);
   if (state == HW_JOB_LOST && n > 0)
-    hw_group_add_trouble (self, HW_TROUBLE_LOST_JOBS, n, NULL);
+    {
+      hw_group_add_trouble (self, HW_TROUBLE_LOST_JOBS, n, NULL);
+      hw_group_add_loss (self, (guint64) n);
+    }
 }
 
 void
-hw_group_count_discarded (HwGroup *self, guint64 n)
+hw_group_count_discarded (HwGroup *self)
 {
-  self->counters->n_discarded += n;
+  self->counters->n[HW_JOB_DONE]++;
+  self->counters->n_discarded++;
+}
+
+void
+hw_group_add_unknown_loss (HwGroup *self, gboolean is_restore, const GError *cause)
+{
+  hw_group_add_trouble (self, HW_TROUBLE_UNKNOWN_LOSS, 1, cause);
+  if (!is_restore)
+    hw_group_add_loss (self, 0);
 }
 
 void
@@ -72,10 +85,18 @@ hw_counters_load (HwCounters *self, const guint64 *head)
   self->has_unreported_loss = head[HW_HEAD_UNREPORTED_LOSS] != 0;
 }
 
+void
+hw_counters_load_discarded (HwCounters *self, guint64 n)
+{
+  self->n_discarded = n;
+}
+
 /* Returns: (transfer full). */
 static char *
 describe (const HwGroup *self, HwTroubleKind kind, guint64 n, const char *cause)
 {
+  if (kind == HW_TROUBLE_UNKNOWN_LOSS && cause != NULL)
+    return g_strdup_printf ("may have lost jobs: %s", cause);
   if (kind == HW_TROUBLE_UNKNOWN_LOSS)
     return g_strdup (self->groups->is_durable
                        ? "cannot tell whether it still has all its jobs: the state of headwayd may "

@@ -39,7 +39,9 @@ typedef enum
 typedef struct _HwCounters
 {
   guint64 n[HW_N_JOB_STATES];
-  guint64 n_discarded;          /* the discarded failed jobs, which also count as done */
+  /* The discarded failed jobs. HW_JOB_DONE includes them, as the stored head does, but callers see
+   * them among the cancelled jobs. */
+  guint64 n_discarded;
   gboolean has_unknown_loss;    /* jobs may have been lost that no counter includes */
   guint64 n_unreported;         /* lost jobs that no worker has been told of */
   gboolean has_unreported_loss; /* no worker has been told of the latest unknown loss */
@@ -71,7 +73,10 @@ hw_group_count_unfinished (const HwGroup *self)
 }
 
 void hw_group_add_count (HwGroup *self, HwJobState state, gint64 n);
-void hw_group_count_discarded (HwGroup *self, guint64 n);
+void hw_group_count_discarded (HwGroup *self);
+/* Notes a loss of unknown size. @is_restore: it comes from a restore, which the operator knows of,
+ * so it need not be discarded. @cause: (nullable). */
+void hw_group_add_unknown_loss (HwGroup *self, gboolean is_restore, const GError *cause);
 /* Counts @n cases of @kind for the next warning. @cause: (nullable). */
 void hw_group_add_trouble (HwGroup *self, HwTroubleKind kind, gint64 n, const GError *cause);
 /* Writes the collected trouble to the journal, unless the group has done so within the last minute.
@@ -80,3 +85,4 @@ void hw_group_log_trouble (HwGroup *self, gboolean is_last);
 /* Moves the losses that no worker has heard of into @reply. */
 void hw_group_report_losses (HwGroup *self, HwReply *reply);
 void hw_counters_load (HwCounters *self, const guint64 *head);
+void hw_counters_load_discarded (HwCounters *self, guint64 n);

@@ -11,6 +11,7 @@
 #include "engine/groups/reports.h"
 #include "engine/groups/results.h"
 #include "engine/groups/scan.h"
+#include "engine/groups/setbacks.h"
 #include "engine/groups/take.h"
 #include "engine/groups/throttle.h"
 #include "engine/groups/watches.h"
@@ -145,6 +146,7 @@ hw_group_new (const HwGroup *identity, const HwGroupOptions *options)
   self->outcomes = hw_id_tree_new (g_free);
   self->costs = g_new0 (HwCosts, 1);
   self->changes = HW_PART (HwChanges, .job_ids = g_array_new (FALSE, FALSE, sizeof (guint64)));
+  self->setbacks = hw_setbacks_new (identity->is_creating);
   self->counters = g_new0 (HwCounters, 1);
   self->results = HW_PART (HwResults, hw_id_tree_new (NULL));
   self->finished = HW_PART (HwFinished, hw_id_tree_new (g_free));
@@ -237,6 +239,7 @@ hw_group_free (HwGroup *self)
     g_tree_unref (trees[i]);
   for (gsize i = 0; i < HW_N_TROUBLES; i++)
     g_free (self->counters->causes[i]);
+  hw_setbacks_free (self->setbacks);
   g_tree_unref (self->outcomes);
   g_array_unref (self->changes->job_ids);
   g_hash_table_unref (self->watches->by_id);
@@ -270,6 +273,7 @@ hw_group_get_counts (const HwGroup *self, HwInstant now)
 {
   const HwJobLevel *level = hw_tree_peek (self->queues->backlogs);
   const HwJob *job = hw_tree_peek (self->jobs->waiting);
+  guint64 n_discarded = MIN (self->counters->n_discarded, hw_group_count (self, HW_JOB_DONE));
   gint64 now_ms = now.real_us / 1000;
   gint64 oldest_ms = level != NULL ? MIN (level->backlog.first.time_ms, now_ms) : now_ms;
 
@@ -280,11 +284,11 @@ hw_group_get_counts (const HwGroup *self, HwInstant now)
     .waiting = hw_group_count_waiting (self),
     .in_flight = hw_group_count (self, HW_JOB_IN_FLIGHT),
     .retrying = hw_group_count (self, HW_JOB_RETRYING),
-    .done = hw_group_count (self, HW_JOB_DONE),
+    .done = hw_group_count (self, HW_JOB_DONE) - n_discarded,
     .failed = hw_group_count (self, HW_JOB_FAILED),
     .lost = hw_group_count (self, HW_JOB_LOST),
-    .cancelled = hw_group_count (self, HW_JOB_CANCELLED),
-    .discarded = MIN (self->counters->n_discarded, hw_group_count (self, HW_JOB_DONE)),
+    .cancelled = hw_group_count (self, HW_JOB_CANCELLED) + n_discarded,
+    .discarded = n_discarded,
     .postponed = self->jobs->n_postponed,
     .lost_unknown = self->counters->has_unknown_loss,
     .oldest_waiting_ms = (guint64) (now_ms - oldest_ms),

@@ -6,6 +6,8 @@
 #include "engine/groups/changes.h"
 #include "engine/groups/reports.h"
 #include "engine/groups/scan.h"
+#include "engine/groups/setbacks.h"
+#include "engine/groups/unmatched.h"
 #include "engine/groups/walk.h"
 #include "engine/groups/watches.h"
 
@@ -67,6 +69,8 @@ query_free (HwJobQuery *self)
   hw_principal_unref (self->principal);
   g_ptr_array_unref (self->watches);
   g_array_unref (self->reply.items);
+  g_clear_pointer (&self->baseline, g_array_unref);
+  g_free (self->message);
   g_free (self);
 }
 
@@ -78,9 +82,11 @@ end (HwJobQuery *self, const GError *error)
   const char *group = self->selection.after_group;
   g_autofree char *next = g_strdup_printf ("%" G_GUINT64_FORMAT "%s%s", self->reply.next_id,
                                            group != NULL ? "." : "", group != NULL ? group : "");
+  g_autofree char *baseline = self->baseline != NULL ? hw_baseline_print (self->baseline) : NULL;
 
   detach (self);
   self->reply.next = next;
+  self->reply.baseline = baseline;
   if (failure != NULL && self->reply.count > 0)
     g_prefix_error (&failure,
                     "%" G_GUINT64_FORMAT " jobs may have been changed; repeat the request: ",
@@ -148,12 +154,40 @@ is_finished (const HwJobQuery *self)
   return is_empty;
 }
 
+static HwVerdictScope
+get_scope (const HwJobQuery *self)
+{
+  return (HwVerdictScope){ .groups = self->groups,
+                           .judged = (HwGroup **) self->selection.groups->pdata,
+                           .n_judged = self->selection.groups->len,
+                           .selection = &self->selection,
+                           .caller = { .principal = self->principal, .standing = self->standing },
+                           .n_own_failed = self->n_own_failed };
+}
+
+/* Call this at the moment that the jobs are finished. Later changes do not concern the wait. */
+static void
+judge (HwJobQuery *self)
+{
+  const HwVerdictScope scope = get_scope (self);
+
+  if (self->baseline != NULL)
+    self->message = hw_verdict_give (&scope, self->baseline, &self->reply);
+}
+
 static void
 await_commit (HwJobQuery *self)
 {
   self->phase = HW_QUERY_COMMITTING;
   self->flush = hw_groups_await_flush (self->groups, 1);
   move_to (self, &self->groups->queries->committing);
+}
+
+static void
+finish_waiting (HwJobQuery *self)
+{
+  judge (self);
+  await_commit (self);
 }
 
 static void
@@ -165,6 +199,7 @@ watch_next (HwJobQuery *self)
   self->charged.memory -= cost.memory;
   g_ptr_array_set_size (self->watches, 0);
   self->phase = HW_QUERY_WATCHING;
+  self->has_waited = TRUE;
   self->last_id = self->groups->log->last_id;
   move_to (self, &self->groups->queries->walking);
 }
@@ -174,6 +209,8 @@ on_timeout (gpointer owner, HwInstant now)
 {
   HwJobQuery *self = owner;
 
+  /* A verdict counts only once the outcomes are stored. */
+  hw_reply_clear_verdict (&self->reply);
   begin_walk (self);
   hw_groups_wake (self->groups);
 }
@@ -181,21 +218,30 @@ on_timeout (gpointer owner, HwInstant now)
 static void
 end_watching (HwJobQuery *self)
 {
-  /* If the first group was created since the request arrived, answer now. The caller then asks
-   * again, and selects that group. */
-  gboolean is_outdated = self->selection.is_unclaimed && self->groups->list->len > 0;
+  gboolean is_over = !self->is_outdated && is_finished (self);
 
-  if (self->end_us == 0 || is_outdated)
+  /* The jobs that the walk has passed may have failed or been retried since, so only a walk that
+   * finds nothing to wait for is complete. */
+  if (is_over && self->has_waited)
     {
-      self->reply.is_finished = !is_outdated && is_finished (self);
+      self->has_waited = FALSE;
+      self->id = self->n_own_failed = self->index = 0;
+      self->last_id = self->groups->log->last_id;
+      return;
+    }
+  if (self->end_us == 0 || self->is_outdated)
+    {
+      if (is_over)
+        judge (self);
+      self->reply.is_finished = is_over;
       begin_walk (self);
       return;
     }
   self->phase = HW_QUERY_WAITING;
   move_to (self, &self->groups->queries->waiting);
   hw_tasks_add (self->groups->tasks, &self->timeout, self->end_us, on_timeout, self);
-  if (is_finished (self))
-    await_commit (self);
+  if (is_over)
+    finish_waiting (self);
 }
 
 static gboolean
@@ -241,6 +287,14 @@ commit_changes (HwGroups *groups, guint64 n)
   hw_groups_end_slice (groups);
 }
 
+/* Discarding all failed jobs of a group also gives up whatever else fails a wait. */
+static void
+discard_setbacks (HwJobQuery *self)
+{
+  self->reply.count += hw_group_discard_losses (self->selection.groups->pdata[0]);
+  hw_groups_discard_unmatched (self->groups);
+}
+
 /* Runs the query until it ends or has to wait, or @work, (inout), is spent. */
 static HwWalkStatus
 run (HwJobQuery *self, int *work)
@@ -270,6 +324,9 @@ run (HwJobQuery *self, int *work)
       g_clear_pointer (&self->selection.after_group, g_free);
       step = HW_WALK_END;
     }
+  if (step == HW_WALK_END && error == NULL && self->operation == HW_OPERATION_DISCARD_FAILED &&
+      self->selection.ids == NULL)
+    discard_setbacks (self);
   if (self->reply.count > count)
     commit_changes (self->groups, self->reply.count - count);
   if (step != HW_WALK_END)
@@ -337,7 +394,7 @@ hw_groups_run_queries (HwGroups *self)
     {
       next = at->next;
       if (is_finished (at->data))
-        (watches_in_turn (at->data) ? watch_next : await_commit) (at->data);
+        (watches_in_turn (at->data) ? watch_next : finish_waiting) (at->data);
     }
   while ((query = g_queue_peek_head (&self->queries->committing)) != NULL &&
          query->flush <= self->flushes->n_answered)
@@ -403,11 +460,16 @@ hw_groups_end_queries (HwGroups *self, const HwGroup *group, const GError *error
 void
 hw_groups_interrupt_waiters (HwGroups *self)
 {
-  for (GList *at = self->queries->waiting.head, *next; at != NULL; at = next)
+  g_autoptr (GPtrArray) all = list_queries (self);
+
+  for (guint i = 0; i < all->len; i++)
     {
-      next = at->next;
-      if (((HwJobQuery *) at->data)->selection.is_unclaimed)
-        begin_walk (at->data);
+      HwJobQuery *query = all->pdata[i];
+
+      query->is_outdated =
+        query->selection.is_unclaimed || (query->baseline != NULL && query->selection.is_whole_bus);
+      if (query->is_outdated && query->phase == HW_QUERY_WAITING)
+        begin_walk (query);
     }
 }
 
@@ -506,6 +568,28 @@ count_places (const HwRequest *request, const HwSelection *selection)
   return 1 + selection->ids->len / IDS_PER_PLACE;
 }
 
+/* Returns: the first event that waits for the first group of the bus, or 0. */
+static guint64
+find_unclaimed (const HwGroups *self)
+{
+  guint64 id = MIN (MIN (hw_unfinished_next (&self->unfinished, 1).id, self->scan->unclaimed_id),
+                    hw_groups_get_first_kept (self));
+
+  return id <= self->log->last_id ? id : 0;
+}
+
+/* For a caller that may only track its own jobs, the walk finds the unclaimed event. */
+static void
+begin_wait (HwJobQuery *self)
+{
+  const HwVerdictScope scope = get_scope (self);
+
+  self->is_first = TRUE;
+  self->baseline = hw_baseline_new (&scope);
+  if (self->selection.is_unclaimed && self->selection.tracked->len == 0)
+    hw_baseline_set_unclaimed (self->baseline, find_unclaimed (self->groups));
+}
+
 HwJobQuery *
 hw_groups_query (HwGroups *self, HwGroupCall call, HwSelection *selection, GError **error)
 {
@@ -513,11 +597,15 @@ hw_groups_query (HwGroups *self, HwGroupCall call, HwSelection *selection, GErro
   const HwCaller *caller = call.caller;
   gint64 now_us = self->tasks->now.monotonic_us;
   guint n_places = count_places (request, selection);
-  const HwCost cost = { .memory =
-                          (gint64) (sizeof (HwJobQuery) + hw_selection_measure (selection)) };
+  const char *baseline_text = hw_request_awaits_groups (request) ? request->baseline : NULL;
+  const HwCost cost = { .memory = (gint64) (sizeof (HwJobQuery) + hw_selection_measure (selection) +
+                                            (baseline_text != NULL ? strlen (baseline_text) : 0)) };
   guint32 account = hw_caller_get_account (caller);
+  g_autoptr (GArray) baseline = NULL;
   HwJobQuery *query;
 
+  if (baseline_text != NULL && (baseline = hw_baseline_parse (baseline_text, error)) == NULL)
+    return NULL;
   if (n_places > 0 && !check_places (self, caller, n_places, error))
     return NULL;
   /* A request without ids is not refused, because cancelling jobs must be possible when the budget
@@ -544,6 +632,7 @@ hw_groups_query (HwGroups *self, HwGroupCall call, HwSelection *selection, GErro
     .last_id = awaits_reports (request->operation) ? self->last_report
                                                    : MIN (self->log->last_id, request->end_id - 1),
     .watches = g_ptr_array_new_with_free_func (g_free),
+    .baseline = g_steal_pointer (&baseline),
     .limit = request->limit,
     .page_work = PAGE_WORK,
     .reply = { .items = g_array_new (FALSE, FALSE, sizeof (HwJobInfo)),
@@ -553,6 +642,8 @@ hw_groups_query (HwGroups *self, HwGroupCall call, HwSelection *selection, GErro
   };
   *selection = (HwSelection){ 0 };
   g_array_set_clear_func (query->reply.items, info_clear);
+  if (hw_request_awaits_groups (request) && query->baseline == NULL)
+    begin_wait (query);
   move_to (query, &self->queries->walking);
   if (request->operation != HW_OPERATION_LIST_JOBS)
     begin_walk (query);

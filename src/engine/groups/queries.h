@@ -24,6 +24,6 @@ gboolean hw_groups_run_queries (HwGroups *self);
 void hw_groups_tick_queries (HwGroups *self, HwInstant now);
 /* Fails queries with @error. @group: (nullable): only the queries that have selected this group. */
 void hw_groups_end_queries (HwGroups *self, const HwGroup *group, const GError *error);
-/* Answers the callers who began to wait while the bus had no group, so that they ask again and
- * select the new group. */
+/* Answers the callers who wait for all groups of the bus, so that they ask again and select the new
+ * group too. */
 void hw_groups_interrupt_waiters (HwGroups *self);

@@ -166,10 +166,12 @@ get_byte_limit (const HwBusOptions *options)
 }
 
 static guint64
-get_history_limit (const HwBusOptions *options)
+get_history_limit (const HwLog *log, const HwBusOptions *options)
 {
-  return options->storage == HW_STORAGE_MEMORY ? options->ring_max_bytes
-                                               : hw_bus_options_get_history_bytes (options);
+  if (options->storage == HW_STORAGE_MEMORY)
+    return options->ring_max_bytes;
+  return MAX (hw_bus_options_get_history_bytes (options),
+              hw_bus_options_keeps_backlog (options) ? log->stored_bytes : 0);
 }
 
 static guint64
@@ -192,7 +194,7 @@ hw_groups_is_retention_lower (const HwLog *log, const HwBusOptions *options)
 
   return options->when_full != HW_WHEN_FULL_REFUSE &&
          (old->when_full == HW_WHEN_FULL_REFUSE || is_shorter (options, old) ||
-          get_history_limit (options) < get_history_limit (old) ||
+          get_history_limit (log, options) < get_history_limit (log, old) ||
           get_event_limit (options) < get_event_limit (old));
 }
 
@@ -206,7 +208,7 @@ stay_in_history (const HwLog *log, const HwBusOptions *options, const HwJobExten
 
   return first_kept > 0 && jobs->first_id >= first_kept && !is_shorter (options, &log->options) &&
          log->last_id + 1 - jobs->first_id <= get_event_limit (options) &&
-         (jobs->is_contiguous ? jobs->bytes : history) <= get_history_limit (options);
+         (jobs->is_contiguous ? jobs->bytes : history) <= get_history_limit (log, options);
 }
 
 gboolean

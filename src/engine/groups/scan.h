@@ -12,7 +12,8 @@ typedef struct _HwScanPosition
   guint64 next_id; /* the first event that the group has not examined */
   guint64 seen_id; /* the stored head says that the group has examined the events up to here */
   gboolean is_scanning;
-  gboolean is_loading; /* the scan rebuilds what the group had before a restart */
+  gboolean is_loading;  /* the scan rebuilds what the group had before a restart */
+  gboolean is_restored; /* and the gaps that it finds come from a restore */
 } HwScanPosition;
 
 /* One pass over the log serves all groups of a bus. */
@@ -37,7 +38,7 @@ hw_group_is_empty (const HwGroup *self)
 /* Raises `seen_id`. */
 void hw_group_set_seen (HwGroup *self, guint64 id);
 /* Lets the group examine the log from its beginning, as far as it needs to. */
-void hw_group_begin_scan (HwGroup *self, gboolean is_loading);
+void hw_group_begin_scan (HwGroup *self, gboolean is_loading, gboolean is_restored);
 /* Returns: the first event that some group has yet to examine, or that is unclaimed and not counted
  * yet. */
 guint64 hw_groups_get_scan_start (const HwGroups *self);

@@ -14,7 +14,8 @@
 /* The jobs that a request lists, cancels or retries. */
 typedef struct
 {
-  GPtrArray *groups; /* owned: HwGroup (borrowed), by name; the caller fills it */
+  GPtrArray *groups;     /* owned: HwGroup (borrowed), by name; the caller fills it */
+  gboolean is_whole_bus; /* the request names no group */
   /* The bus has no group, so its events are listed as the jobs of its first group. */
   gboolean is_unclaimed;
   /* Those of `groups` in which the caller may see only its own jobs. An element of NULL stands for

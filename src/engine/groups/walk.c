@@ -8,6 +8,7 @@
 #include "engine/groups/levels.h"
 #include "engine/groups/reports.h"
 #include "engine/groups/results.h"
+#include "engine/groups/setbacks.h"
 #include "engine/groups/status.h"
 #include "engine/groups/watches.h"
 
@@ -268,8 +269,9 @@ add_item (HwJobQuery *self, HwGroup *group, HwJobStatus status, HwEvent *event)
 static gboolean
 is_selected (const HwJobQuery *self, HwJobStatus status)
 {
-  return self->phase == HW_QUERY_WATCHING ? status < HW_STATUS_DONE
-                                          : (self->selection.states & 1u << status) != 0;
+  if (self->phase == HW_QUERY_WATCHING)
+    return status < HW_STATUS_DONE || (status == HW_STATUS_FAILED && self->baseline != NULL);
+  return (self->selection.states & 1u << status) != 0;
 }
 
 /* Whether the current job, whose status is not known without its event, could have a selected
@@ -340,14 +342,18 @@ cancel (HwGroup *group, guint64 id, const HwEvent *event)
   HwJob *job = hw_job_find (group, id);
   HwJobLevel *level = g_tree_lookup (group->queues->backlogs, &id);
   const char *topic = event != NULL ? hw_event_get_topic (event) : NULL;
+  guint32 serial = hw_group_begin_cancellation (group);
 
   g_assert (job != NULL || level != NULL || event != NULL);
   if (job == NULL && level == NULL)
     level = hw_job_queue_find_level (hw_job_queue_find (group, hw_origin_of_event (event)), event);
   if (job != NULL)
-    hw_job_cancel (job, topic);
-  else
-    hw_job_level_cancel (level, id, topic);
+    {
+      hw_job_cancel (job, topic, serial);
+      return;
+    }
+  hw_group_end_cancellation (group, id, serial);
+  hw_job_level_cancel (level, id, topic);
 }
 
 /* The job with the current id in one group, which the walk may select. */
@@ -436,6 +442,13 @@ watch_job (HwJobQuery *self, Candidate *job, int *work, GError **error)
 {
   if (!select_job (self, job, FALSE, work, error))
     return job->step;
+  if (job->status == HW_STATUS_FAILED)
+    {
+      self->n_own_failed += hw_query_is_tracked (self, job->group) ? 1 : 0;
+      return HW_WALK_ON;
+    }
+  if (job->group == NULL && self->is_first)
+    hw_baseline_set_unclaimed (self->baseline, self->id);
   return add_watch (self, job->group, error) ? HW_WALK_ON : HW_WALK_END;
 }
 

@@ -8,7 +8,7 @@
  * the page. A query that changes jobs begins with WALKING, and ends with COMMITTING. */
 #pragma once
 
-#include "engine/groups/private.h"
+#include "engine/groups/verdict.h"
 #include "engine/log/cache.h"
 
 /* The work of one turn is limited, and counted in units. Looking at a job takes one unit, and
@@ -62,6 +62,14 @@ struct _HwJobQuery
   GPtrArray *watches; /* owned: HwJobWatch (owned), in the order of the walk */
   guint next_watch;
   guint n_unfinished;
+
+  HwBaseline *baseline; /* owned; NULL unless the query is to give a verdict */
+  gboolean is_first;    /* the baseline is new, so the wait has begun with this query */
+  gboolean is_outdated; /* the bus has got a group that the query has not selected */
+  /* For a caller that may only track its own jobs: */
+  gboolean has_waited;  /* the walk has been interrupted to wait for one of them */
+  guint64 n_own_failed; /* the failed ones that the walk has found */
+  char *message;        /* owned, nullable: of the verdict */
 
   guint limit;
   int page_work; /* what is left of PAGE_WORK in queries.c */

@@ -31,6 +31,7 @@ typedef struct
   const HwContact *contact; /* borrowed; NULL unless this machine is the leader */
   char *leader;        /* owned, nullable: the name of the leader's machine; "" between leaders */
   GVariant *backlogs;  /* owned, nullable: the leader's result of hw_groups_share_backlogs() */
+  char **patterns;     /* owned, nullable: topics that the leader is known to accept; empty: all */
   HwBacklogs unshared; /* the size of the events after `backlogs`, up to `unshared_id` */
   guint64 unshared_id; /* is reset to 0 when `backlogs` changes */
   guint64 n_inbox;     /* rows in the database's inbox that wait to be published to this bus */
@@ -55,6 +56,7 @@ hw_log_cluster_clear (HwLogCluster *self)
 {
   g_clear_pointer (&self->unshared.bytes, g_hash_table_unref);
   g_free (self->leader);
+  g_strfreev (self->patterns);
   g_clear_pointer (&self->led_groups, g_array_unref);
   g_clear_pointer (&self->backlogs, g_variant_unref);
 }

@@ -35,7 +35,11 @@ typedef struct
   /* For a queue: the size of the unfinished events that retention has not passed yet. Trimming them
    * frees no space, because they would be held. */
   guint64 unfinished_bytes;
-  HwBacklogs reserved; /* for a queue: the events that are accepted, but not yet in the log */
+  /* The bus has a backlog that only the size of the store limits; see `keeps_backlog` of its
+   * options. */
+  gboolean lifts_size;
+  gboolean is_restored; /* this run of headwayd has begun with a backup or an older copy of it */
+  HwBacklogs reserved;  /* for a queue: the events that are accepted, but not yet in the log */
   /* Nullable: called just before an append, expiry, seed, shedding or a limit removes @event
    * from the ring of a memory bus. */
   void (*dropping) (HwBus *bus, HwEvent *event);

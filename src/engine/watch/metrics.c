@@ -531,7 +531,7 @@ static const HwMetricFamily families[] = {
     HW_METRIC_COUNTER,
     HW_METRIC_JOBS_DONE,
     { NULL },
-    "Jobs that were acknowledged or discarded.",
+    "Jobs that were acknowledged.",
   },
   {
     "headway_jobs_failed_total",

@@ -159,6 +159,89 @@ headway_client_create_group_finish (HeadwayClient *self, GAsyncResult *result, G
 }
 
 /**
+ * headway_client_join_group:
+ * @self: a client
+ * @bus: the name of a bus
+ * @group: the name of a consumer group
+ * @options: (nullable): an `a{sv}` with the options of `JoinGroup()`
+ * @cancellable: (nullable): a cancellable
+ * @error: return location for an error
+ *
+ * Like [method@Headway.Client.create_group], but first creates a missing bus as a queue, if the
+ * caller may. It does not do so if the options have `topics` or start from `now`, which suggests
+ * that the bus belongs to another program. A [class@Headway.Worker] joins its group by itself.
+ *
+ * Returns: (transfer full): the group, with `warnings` (`as`) for the user
+ *
+ * Since: 0.12
+ */
+GVariant *
+headway_client_join_group (HeadwayClient *self,
+                           const char *bus,
+                           const char *group,
+                           GVariant *options,
+                           GCancellable *cancellable,
+                           GError **error)
+{
+  g_return_val_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL && group != NULL, NULL);
+  g_return_val_if_fail (options == NULL || g_variant_is_of_type (options, G_VARIANT_TYPE_VARDICT),
+                        NULL);
+
+  return hw_lanes_run (hw_lanes_of (self),
+                       hw_method_operation (HW_OPERATION_JOIN_GROUP, bus, group, options),
+                       cancellable, error);
+}
+
+/**
+ * headway_client_join_group_async:
+ * @self: a client
+ * @bus: the name of a bus
+ * @group: the name of a consumer group
+ * @options: (nullable): an `a{sv}` with the options of `JoinGroup()`
+ * @cancellable: (nullable): a cancellable
+ * @callback: (scope async) (nullable): called when the operation is complete
+ * @user_data: data to pass to @callback
+ *
+ * Asynchronous version of [method@Headway.Client.join_group].
+ *
+ * Since: 0.12
+ */
+void
+headway_client_join_group_async (HeadwayClient *self,
+                                 const char *bus,
+                                 const char *group,
+                                 GVariant *options,
+                                 GCancellable *cancellable,
+                                 GAsyncReadyCallback callback,
+                                 gpointer user_data)
+{
+  g_return_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL && group != NULL);
+  g_return_if_fail (options == NULL || g_variant_is_of_type (options, G_VARIANT_TYPE_VARDICT));
+
+  hw_lanes_run_async (hw_lanes_of (self),
+                      hw_method_operation (HW_OPERATION_JOIN_GROUP, bus, group, options),
+                      cancellable, callback, user_data);
+}
+
+/**
+ * headway_client_join_group_finish:
+ * @self: a client
+ * @result: the result passed to the callback
+ * @error: return location for an error
+ *
+ * Finishes [method@Headway.Client.join_group_async].
+ *
+ * Returns: (transfer full): the group, with `warnings` (`as`) for the user
+ *
+ * Since: 0.12
+ */
+GVariant *
+headway_client_join_group_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
+{
+  return hw_client_finish (self, result, error);
+}
+
+/**
  * headway_client_change_group:
  * @self: a client
  * @bus: the name of a bus

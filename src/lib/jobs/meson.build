@@ -4,6 +4,7 @@ lib_jobs_public_sources = files(
   'client-jobs.c',
   'client-schedule.c',
   'job.c',
+  'verdict.c',
   'worker.c',
 )
 lib_jobs_private_sources = files(

@@ -8,6 +8,12 @@
 
 #include <glib/gi18n-lib.h>
 
+static gboolean
+has_group_options (HwOperationId operation)
+{
+  return operation == HW_OPERATION_PUT_GROUP || operation == HW_OPERATION_JOIN_GROUP;
+}
+
 /* --- D-Bus ----------------------------------------------------------------------------------- */
 
 static GVariant *
@@ -50,7 +56,7 @@ convert_body (HwCall *call, const char *body)
 {
   GVariant *reply = hw_dict_from_json (hw_operations[call->operation].reply, body);
 
-  if (reply != NULL && call->operation == HW_OPERATION_PUT_GROUP)
+  if (reply != NULL && has_group_options (call->operation))
     reply = hw_dict_add (reply, "created", g_variant_new_boolean (call->http.status == 201));
   return reply != NULL ? hw_operation_add_paths (call->operation, call->bus, reply) : NULL;
 }
@@ -220,8 +226,8 @@ hw_method_operation (HwOperationId operation, const char *bus, const char *group
   call->operation = operation;
   call->dbus.read_page = read_reply;
   call->http.read_page = read_body;
-  if (operation == HW_OPERATION_PUT_GROUP)
-    request = hw_options_normalize (hw_group_option_fields, request);
+  if (has_group_options (operation))
+    request = hw_options_normalize (hw_operations[operation].request, request);
   hw_call_set_request (call, request != NULL ? request : g_variant_new ("a{sv}", NULL));
   return call;
 }

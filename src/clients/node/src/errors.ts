@@ -7,7 +7,8 @@ export { hasCode, HeadwayError };
 
 /**
  * The job that `wait()` awaited has failed for good, was cancelled, or has an unknown outcome.
- * `waitUntilEmpty()` and a worker with `untilEmpty` throw it if failed jobs remain.
+ * `waitUntilEmpty()` and a worker with `untilEmpty` throw it if failed jobs remain, or if jobs were
+ * cancelled meanwhile.
  */
 export class JobFailed extends HeadwayError {
   override name = 'JobFailed';
@@ -31,11 +32,30 @@ export class JobFailed extends HeadwayError {
   }
 }
 
-export function refuseFailed(bus: string, count: number): void {
-  if (count === 0) return;
-  const [jobs, have] = count === 1 ? ['job', 'has'] : ['jobs', 'have'];
-  const message = `${count} ${jobs} of bus "${bus}" ${have} failed; see "headway jobs ${bus}"`;
-  throw new JobFailed({ state: 'failed' }, message, count);
+/** @internal What headwayd says when a wait or a drain is over. */
+export interface Verdict {
+  verdict?: string;
+  message?: string;
+  failed?: number;
+  groupReplaced?: boolean;
+}
+
+/** @internal Throws unless all jobs are done. */
+export function checkVerdict({
+  verdict,
+  message = 'headwayd is too old to tell whether all jobs are done',
+  failed,
+  groupReplaced,
+}: Verdict): void {
+  if (verdict === 'done') return;
+  if (verdict === 'failed' || verdict === 'cancelled')
+    throw new JobFailed({ state: verdict }, message, failed);
+  const codes: Record<string, string> = {
+    lost: 'jobs_lost',
+    replaced: groupReplaced ? 'jobs_lost' : 'closed',
+    unmatched: 'not_found',
+  };
+  throw new HeadwayError(codes[verdict ?? ''] ?? 'not_supported', message);
 }
 
 /** Thrown by a handler to fail its job without further attempts. */

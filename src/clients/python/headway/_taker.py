@@ -18,15 +18,15 @@ import threading
 import time
 from typing import Callable
 
-from . import _calls
 from ._group import TICK, TIMEOUT, Group, Values, with_values
 from ._leases import RELEASE, Leases, Phase
 from ._pool import connect
-from ._protocol import Backoff, carry_out, is_temporary
-from ._types import Error, Job, Json, log, to_event
+from ._protocol import Backoff, is_temporary, to_members
+from ._types import Error, Job, Json, encode, log, to_event
 
 LONG_POLL_MS = 20000
 SHORT_POLL_MS = 2000
+JOIN_TIMEOUT = 30  # seconds; a join may have to wait for the disk or for a leader
 HANG_UP_WAIT = 2  # seconds for which a stop waits for the answer after a poll has ended
 
 
@@ -45,8 +45,7 @@ class Taker:
         self, group: Group, leases: Leases, terms: Terms, on_jobs: Callable[[], None]
     ) -> None:
         self.group, self.leases, self.terms, self.on_jobs = group, leases, terms, on_jobs
-        self.has_loss = False  # headwayd has reported lost jobs
-        self.epoch: str | None = None  # of the bus, when the worker joined its group
+        self.take_options = dict(terms.take_options)
         self.poll_ms = LONG_POLL_MS if terms.can_hang_up else SHORT_POLL_MS
         self.connection = connect(group.endpoint)
         self.should_stop = leases.owner.should_stop
@@ -54,7 +53,7 @@ class Taker:
     def run(self) -> None:
         leases = self.leases
         if self.terms.group_options is not None:
-            self.epoch = self._join(self.terms.group_options)
+            self._join(self.terms.group_options)
         backoff, is_drained = Backoff(), leases.slots.polls_without_slot
         while (take := self._prepare(is_drained)) is not None:
             members, acks = take
@@ -107,25 +106,30 @@ class Taker:
         with self.leases.lock:
             self.leases.can_take.wait_for(self.should_stop, backoff.next(error))
 
-    def _join(self, options: Json) -> str | None:
-        group, backoff, is_bus_awaited = self.group, Backoff(), False
+    def _join(self, options: Json) -> None:
+        """Returns when the worker has joined its group, or is to stop."""
+        group, backoff = self.group, Backoff()
+        members = {**to_members(options), "worker": group.identity["worker"], "awaited": False}
         while not self.should_stop():
             try:
-                return carry_out(
-                    _calls.join_group(group.bus, group.name, options, is_bus_awaited),
-                    self.connection.send,
-                )
+                answer = group.post(self.connection, "join", encode(members), JOIN_TIMEOUT)
             except Error as error:
-                is_missing = error.code in ("session_not_found", "no_such_group", "closed")
-                if not is_missing and not is_temporary(error):
+                lacks_bus = error.code in ("session_not_found", "closed")
+                lacks_group = error.code == "not_authorized" and "retryAfterMs" in error.details
+                if not (lacks_bus or lacks_group or is_temporary(error)):
                     raise
-                is_bus_awaited |= error.code == "session_not_found"
+                members["awaited"] |= lacks_bus
                 self._pause(
                     backoff,
                     error,
                     f'waiting for group "{group.name}" of bus "{group.bus}": {error}',
                 )
-        return None
+            else:
+                for warning in answer["warnings"]:
+                    log.warning("%s", warning)
+                if self.take_options.get("untilEmpty"):
+                    self.take_options["baseline"] = answer["baseline"]
+                return
 
     def _prepare(self, is_drained: bool) -> tuple[Json, Values] | None:
         """Waits until a take is due, and returns its members and acknowledgments.
@@ -151,7 +155,7 @@ class Taker:
             wanted = slots.reserve(is_poll)
         members: Json = {
             **self.group.identity,
-            **self.terms.take_options,
+            **self.take_options,
             "max": wanted,
             "waitMs": self.poll_ms if is_poll else 0,
         }
@@ -162,7 +166,6 @@ class Taker:
 
     def _accept(self, answer: Json) -> None:
         group, leases = self.group, self.leases
-        self.has_loss |= bool(answer.get("lost") or answer.get("lostUnknown"))
         if answer.get("lost"):
             log.warning(
                 'group "%s" of bus "%s" has lost %s jobs', group.name, group.bus, answer["lost"]
@@ -170,7 +173,8 @@ class Taker:
         if answer.get("lostUnknown"):
             log.warning(
                 'headwayd cannot tell whether group "%s" of bus "%s" still has all its jobs: its state may have been restored '
-                "from a backup, or a bus in memory has gone through a crash",
+                "from a backup, a bus in memory has gone through a crash, or the bus had dropped events before the group "
+                "was created",
                 group.name,
                 group.bus,
             )
@@ -191,4 +195,4 @@ class Taker:
             if leases.acks and leases.is_settler_to_ack():
                 leases.can_settle.notify()
         if not is_stopping:
-            leases.owner.start(jobs, bool(answer.get("empty")))
+            leases.owner.start(jobs, answer)

@@ -7,7 +7,7 @@
 const METHODS = {
     Client: {
         publish_events: 2, create_bus: 2, set_storage: 2, close_bus: 1, describe_bus: 1, list_buses: 0,
-        get_metrics: 0, get_values: 2, create_group: 3, describe_group: 2, list_groups: 1,
+        get_metrics: 0, get_values: 2, create_group: 3, join_group: 3, describe_group: 2, list_groups: 1,
         delete_group: 2, list_failed: 3, retry_failed: 4, discard_failed: 4, call_manager: 2,
         schedule: 2, list_scheduled: 1, cancel_scheduled: 2, list_refused: 2, discard_refused: 2,
         change_group: 3, list_jobs: 2, wait_for_jobs: 3, cancel_jobs: 2, retry_jobs: 2, cancel_scheduled_of: 2,
@@ -172,7 +172,7 @@ function toVariant(options) {
 }
 
 function wrapJobMethods(client) {
-    const positions = {list_jobs: 1, wait_for_jobs: 1, cancel_jobs: 1, retry_jobs: 1, create_group: 2, change_group: 2};
+    const positions = {list_jobs: 1, wait_for_jobs: 1, cancel_jobs: 1, retry_jobs: 1, create_group: 2, join_group: 2, change_group: 2};
 
     for (const [name, position] of Object.entries(positions)) {
         for (const variant of [name, `${name}_async`]) {

@@ -193,7 +193,7 @@ class Jobs:
                 ]
             )
 
-    def start(self, jobs: list[Job], is_empty: bool) -> None:
+    def start(self, jobs: list[Job], answer: Json) -> None:
         due = []
         for job in jobs:
             if (nack := find_postponement(job.data)) is None:

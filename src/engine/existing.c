@@ -1,0 +1,79 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "engine/existing.h"
+
+#include "base/error.h"
+#include "engine/admission.h"
+
+static gboolean
+is_given (const HwBusOptions *asked, const HwField *spec)
+{
+  return (asked->given & hw_field_get_bit (spec, hw_bus_option_fields)) != 0;
+}
+
+/* Returns: @asked, with the storage that it means for @bus. */
+static HwBusOptions
+complete (HwEngine *engine, const HwBus *bus, HwBusOptions asked)
+{
+  if (hw_admission_complete_options (engine, NULL, &asked).may_join)
+    asked.storage = HW_STORAGE_PERSISTENT;
+  return hw_admission_complete_options (engine, bus, &asked);
+}
+
+/* Returns: (nullable): a given option that @bus lacks, and that the request does not change. */
+static const HwField *
+find_difference (HwEngine *engine, const HwBus *bus, const HwBusOptions *asked)
+{
+  const HwBusOptions wanted = complete (engine, bus, *asked);
+  gboolean converts = asked->asks_for_queue && bus->log->options.is_automatic;
+
+  for (const HwField *at = hw_bus_option_fields; at->key != NULL; at++)
+    if (is_given (asked, at) && !(converts && hw_bus_option_is_of_storage (at)) &&
+        hw_bus_options_get (&bus->log->options, at) != hw_bus_options_get (&wanted, at))
+      return at;
+  return NULL;
+}
+
+gboolean
+hw_engine_takes_over (HwEngine *self, const HwBus *bus, const HwBusOptions *asked)
+{
+  return bus->log->options.is_automatic && asked->asks_for_storage &&
+         asked->storage != HW_STORAGE_MEMORY && find_difference (self, bus, asked) == NULL;
+}
+
+void
+hw_engine_accept_existing (HwEngine *self,
+                           const HwCaller *caller,
+                           HwBus *bus,
+                           const HwBusOptions *asked,
+                           HwInstant now,
+                           HwStoreDone done,
+                           gpointer user_data)
+{
+  const HwField *difference = find_difference (self, bus, asked);
+  const HwBusOptions wanted = complete (self, bus, *asked);
+  HwBusOptions options = bus->log->options;
+  g_autoptr (GError) error = NULL;
+
+  if (difference != NULL)
+    g_set_error (&error, HW_ERROR, HW_ERROR_BUS_EXISTS,
+                 "bus \"%s\" already exists with another %s; PATCH or \"headway set\" changes the "
+                 "options of storage",
+                 bus->log->name, difference->key);
+  else if (hw_engine_takes_over (self, bus, asked) && bus->change != NULL)
+    g_set_error (&error, HW_ERROR, HW_ERROR_UNAVAILABLE,
+                 "the storage of bus \"%s\" is being changed; try again", bus->log->name);
+  if (error != NULL || !hw_engine_takes_over (self, bus, asked))
+    {
+      done (error, user_data);
+      return;
+    }
+  if (asked->asks_for_queue)
+    options.keep_bytes = MAX (options.keep_bytes, wanted.keep_bytes);
+  for (const HwField *at = hw_bus_option_fields; at->key != NULL; at++)
+    if (is_given (asked, at))
+      hw_field_set_number (at, &options, hw_bus_options_get (&wanted, at));
+  hw_bus_options_reserve (&options, asked->given);
+  hw_engine_set_storage (self, caller, bus, &options, now, done, user_data);
+}
