@@ -41,7 +41,7 @@ VERDICTS = {
 NODE_DRIVER = """
 import { createInterface } from 'node:readline';
 import { Client } from 'headway-client';
-const client = new Client({ address: process.argv[1], warn() {} });
+const client = new Client({ address: process.argv[1], onWarning() {} });
 for await (const line of createInterface(process.stdin)) {
   const [mode, bus] = line.split(' ');
   (mode === 'wait'

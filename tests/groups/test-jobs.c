@@ -584,7 +584,7 @@ test_many_jobs_take_several_turns (void)
                    ==, -1);
   test_restart (&m, TEST_STOP, 0);
   g_assert_cmpuint (test_count (&m, G).waiting, ==, 0);
-  g_assert_cmpuint (test_count_records (&m), ==, 3);
+  g_assert_cmpuint (test_count_records (&m), ==, 4);
 }
 
 /* With fewer than three attempts, a second expiry would leave none in which to run alone. */

@@ -366,7 +366,8 @@ class QueueTest(VerdictCase):
         self.begin(store_max_bytes=256 * MIB)
         self.call("PUT", "b", {"queue": True})
         self.call("DELETE", "b")
-        self.call("PUT", "other", {**QUEUE, "keepBytes": 190 * MIB})
+        large = {**QUEUE, "keepBytes": 190 * MIB}
+        wait_until(lambda: self.ask("PUT", "other", large)[0] == 201, "the room of the closed bus")
         self.assertEqual(self.ask("POST", "b/events", event(1))[1]["code"], "quota_exceeded")
         self.call("PATCH", "other", {"keepBytes": MIB})
         self.publish(["t"])
