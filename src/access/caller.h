@@ -12,9 +12,6 @@ void hw_caller_init_user (HwCaller *self,
                           HwPrincipalTable *principals);
 /* Makes the caller the bearer of a token or ticket. */
 void hw_caller_init_bearer (HwCaller *self, HwStanding *standing, HwPrincipalTable *principals);
-/* @self has no references yet. */
-void hw_caller_copy (HwCaller *self, const HwCaller *from);
-void hw_caller_clear (HwCaller *self);
 
 /* FALSE: every call of @self on any bus will be refused. */
 gboolean hw_caller_has_rights (const HwCaller *self, HwEngine *engine);

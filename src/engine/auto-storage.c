@@ -99,12 +99,9 @@ hw_auto_storage_start (HwEngine *engine, HwBus *bus, HwInstant now)
 void
 hw_auto_storage_await (HwBus *bus, const HwCaller *caller, HwAfterMove func, gpointer data)
 {
-  const Waiter waiter = { .caller = *caller, .func = func, .data = data };
+  Waiter waiter = { .func = func, .data = data };
 
-  if (caller->principal != NULL)
-    hw_principal_ref (caller->principal);
-  if (caller->standing != NULL)
-    hw_standing_ref (caller->standing);
+  hw_caller_copy (&waiter.caller, caller);
   g_array_append_val (bus->auto_move.waiters, waiter);
 }
 

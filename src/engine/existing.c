@@ -6,6 +6,18 @@
 #include "base/error.h"
 #include "engine/admission.h"
 
+/* A request that waits for a change of its bus, as when several programs start together. */
+typedef struct
+{
+  HwChangeWaiter waiter;
+  HwEngine *engine; /* borrowed */
+  HwCaller caller;  /* owns its pointers */
+  HwBus *bus;       /* borrowed: the change holds it */
+  HwBusOptions asked;
+  HwStoreDone done;
+  gpointer user_data;
+} Request;
+
 static gboolean
 is_given (const HwBusOptions *asked, const HwField *spec)
 {
@@ -42,6 +54,16 @@ hw_engine_takes_over (HwEngine *self, const HwBus *bus, const HwBusOptions *aske
          asked->storage != HW_STORAGE_MEMORY && find_difference (self, bus, asked) == NULL;
 }
 
+static void
+repeat (HwChangeWaiter *waiter)
+{
+  g_autofree Request *self = (Request *) waiter;
+
+  hw_engine_accept_existing (self->engine, &self->caller, self->bus, &self->asked,
+                             self->engine->tasks.now, self->done, self->user_data);
+  hw_caller_clear (&self->caller);
+}
+
 void
 hw_engine_accept_existing (HwEngine *self,
                            const HwCaller *caller,
@@ -61,16 +83,21 @@ hw_engine_accept_existing (HwEngine *self,
                  "bus \"%s\" already exists with another %s; PATCH or \"headway set\" changes the "
                  "options of storage",
                  bus->log->name, difference->key);
-  else if (hw_engine_takes_over (self, bus, asked) && bus->change != NULL)
-    g_set_error (&error, HW_ERROR, HW_ERROR_UNAVAILABLE,
-                 "the storage of bus \"%s\" is being changed; try again", bus->log->name);
   if (error != NULL || !hw_engine_takes_over (self, bus, asked))
     {
       done (error, user_data);
       return;
     }
+  if (bus->change != NULL)
+    {
+      Request request = { { repeat }, self, {}, bus, *asked, done, user_data };
+
+      hw_caller_copy (&request.caller, caller);
+      hw_bus_await_change (bus, g_memdup2 (&request, sizeof request));
+      return;
+    }
   if (asked->asks_for_queue)
-    options.keep_bytes = MAX (options.keep_bytes, wanted.keep_bytes);
+    options.keep_bytes = wanted.keep_bytes;
   for (const HwField *at = hw_bus_option_fields; at->key != NULL; at++)
     if (is_given (asked, at))
       hw_field_set_number (at, &options, hw_bus_options_get (&wanted, at));

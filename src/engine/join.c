@@ -40,8 +40,7 @@ finish (const HwReply *reply, const GError *error, gpointer user_data)
   if (joined.baseline == NULL)
     joined.baseline = HW_BASELINE_UNKNOWN;
   self->reply_to->func (reply != NULL ? &joined : NULL, error, self->reply_to->user_data);
-  g_clear_pointer (&self->caller.principal, hw_principal_unref);
-  g_clear_pointer (&self->caller.standing, hw_standing_unref);
+  hw_caller_clear (&self->caller);
   g_clear_pointer (&self->creation, g_variant_unref);
   g_clear_object (&self->bus);
   g_clear_error (&self->refusal);
@@ -260,17 +259,13 @@ hw_engine_join (HwEngine *self,
   g_autoptr (GError) error = NULL;
 
   *join = (Join){ .engine = self,
-                  .caller = *caller,
                   .name = g_strdup (name),
                   .text = make_put (request),
                   .is_of_worker = request->worker != NULL,
                   .repeat_until_us = now.monotonic_us + SECOND_LEADER_US,
                   .warnings = g_ptr_array_new_null_terminated (1, g_free, TRUE),
                   .reply_to = reply_to };
-  if (caller->principal != NULL)
-    hw_principal_ref (caller->principal);
-  if (caller->standing != NULL)
-    hw_standing_ref (caller->standing);
+  hw_caller_copy (&join->caller, caller);
   self->tasks.now = now;
   queue.asks_for_queue = TRUE;
   hw_bus_options_reserve (&queue, 0);

@@ -57,6 +57,9 @@ void hw_standing_unref (HwStanding *self);
 const char *hw_standing_get_name (const HwStanding *self);
 /* The account of a token or application that is called @name. */
 guint32 hw_account_of_name (const char *name);
+/* @self has no references yet. */
+void hw_caller_copy (HwCaller *self, const HwCaller *from);
+void hw_caller_clear (HwCaller *self);
 /* TRUE for the ticket of a visitor, but not for that of the live page. */
 gboolean hw_caller_has_ticket (const HwCaller *self);
 gboolean hw_caller_is_sandboxed (const HwCaller *self);

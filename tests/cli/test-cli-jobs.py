@@ -633,11 +633,11 @@ class Commands(JobCase):
         return waiter.wait_exit(), "\n".join(waiter.err[1:])
 
     def test_wait_tells_unmatched_events_from_lost_ones(self):
-        skipped, idle, strays = "events that were waiting", "has had a job", "have not run: "
+        skipped, idle, strays = "the events that were waiting", "has had a job", "have not run: "
         for storage, option, earlier, later in (
             ("--queue", "t", f"{strays}other;", f"{strays}other;"),
             ("--queue", "typo", f"{strays}other, t;", f"{strays}other, t;"),
-            ("--queue", "--from=now", skipped, f"{strays}…;"),
+            ("--queue", "--from=now", skipped, "have not run;"),
             ("--storage=memory", "t", f"{strays}other;", None),
             ("--storage=memory", "typo", f"{strays}other, t;", idle),
             ("--storage=memory", "--from=now", skipped, idle),
@@ -654,6 +654,16 @@ class Commands(JobCase):
                     self.assertIn(later or "", text)
                 finally:
                     self.run_headway("close", "b")
+
+    def test_a_wait_for_topics_fails_if_jobs_may_be_missing_from_its_list(self):
+        self.run_headway("create", "b", "--queue")
+        for topic in "image.png", "image.pgn":
+            self.publish(1, topic)
+        self.run_headway("work", "b", "g", "image.png", "--until-empty", "--", "true")
+        self.run_headway("wait", "b", "--topic=image.png")
+        self.assertIn(
+            "run: image.pgn;", self.run_headway("wait", "b", "--topic=image.*", status=1)[1]
+        )
 
     def test_wait_is_silent_about_a_bus_without_events(self):
         self.publish(1)

@@ -1,9 +1,11 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """What headwayd says when a wait or a drain is over, and how a worker joins its group."""
+import contextlib
 import urllib.parse
+from concurrent.futures import ThreadPoolExecutor
 
-from daemon_harness import main, wait_until
+from daemon_harness import ask, main, wait_until
 from jobs_case import G, JobsCase
 from limits_case import DURABLE, MIB, QUEUE, event
 
@@ -85,9 +87,24 @@ class WaitTest(VerdictCase):
         self.settle("b/groups/second", "nack", self.take("b/groups/second"), retry=False)
         self.assertIn(finish().get("verdict"), (None, "failed"))
 
+    def test_it_notices_the_deletion_of_a_group_that_is_newer_than_itself(self):
+        self.begin_jobs(["t"])
+        baseline = self.wait()["baseline"]
+        self.call("PUT", "b/groups/second", {})
+        baseline = self.wait(baseline=baseline)["baseline"]
+        self.call("DELETE", "b/groups/second")
+        self.work_off(G)
+        self.assertEqual(self.verdict(baseline=baseline), "replaced")
+
+    def test_a_caller_that_may_see_no_group_is_refused(self):
+        self.begin_jobs(["mine"])
+        self.assertEqual(
+            self.ask("GET", "b/jobs?wait=0", None, self.token("w", "work b mine"))[0], 403
+        )
+
     def test_a_wrong_baseline_is_refused(self):
         self.begin_jobs(["t"])
-        for text in "x", "0" * 31, "0" * 40, "g" * 32, "0" * 7000:
+        for text in "x", "0" * 39, "0" * 48, "g" * 40, "0" * 7000:
             self.assertEqual(self.ask("GET", f"b/jobs?wait=0&baseline={text}")[0], 400)
             body = {"untilEmpty": True, "baseline": text}
             self.assertEqual(self.ask("POST", f"{G}/take", body)[0], 400)
@@ -146,6 +163,19 @@ class TrackTest(VerdictCase):
         self.assertRegex(self.wait(self.own, wait="20")["message"], "have not run: stray;")
         self.assertEqual(self.verdict(other), "done")
 
+    def test_it_is_told_of_its_events_that_a_group_has_skipped(self):
+        self.publish_own()
+        self.call("PUT", G, {"from": "now"})
+        self.assertEqual(self.verdict(self.own), "unmatched")
+
+    def test_only_the_discard_of_its_own_topics_counts(self):
+        other = self.token("other", "publish,track b")
+        self.publish_own("stray")
+        self.call("PUT", G, {"topics": ["mail"]})
+        waits = self.begin_wait(self.own), self.begin_wait(other)
+        self.call("POST", DISCARD, {"all": True})
+        self.assertEqual([finish()["verdict"] for finish in waits], ["cancelled", "done"])
+
     def test_a_worker_is_judged_by_its_own_group(self):
         self.call("PUT", G, {"topics": ["mine"]})
         self.call("PUT", "b/groups/other", {"topics": ["secret"]})
@@ -164,6 +194,7 @@ class LossTest(VerdictCase):
     def test_a_loss_stays_until_it_is_discarded(self):
         self.lose({**DURABLE, "keepBytes": MIB})
         n_lost = self.counts(G)["lost"]
+        self.assertEqual(self.wait(topic="t")["verdict"], "lost")
         for _ in range(2):
             answer = self.drain()
             self.assertEqual((answer["verdict"], answer["lost"]), ("lost", 0))
@@ -172,6 +203,7 @@ class LossTest(VerdictCase):
         self.assertEqual(self.call("POST", DISCARD, {"all": True}), {"count": n_lost})
         self.restart(is_crash=True)
         self.assertEqual((self.drain()["verdict"], self.verdict()), ("done", "done"))
+        self.assertNotIn("verdict", self.wait(topic="t"))
 
     def test_a_loss_in_memory_outlasts_a_restart(self):
         self.lose({"ringMaxBytes": MIB})
@@ -232,6 +264,25 @@ class UnmatchedTest(VerdictCase):
     def test_a_bus_whose_groups_never_had_a_job(self):
         self.begin_jobs(["other"], bus=DURABLE, types=["rare"])
         self.assertEqual((self.verdict(), self.verdict(group="g")), ("unmatched", "done"))
+        self.call("POST", DISCARD, {"all": True})
+        self.assertEqual(self.verdict(), "done")
+
+    def test_a_group_for_another_type_takes_no_topic(self):
+        self.begin_queue(["mail", "export"])
+        self.call("PUT", "b/groups/audit", {"types": ["rare"]})
+        self.assertEqual(self.verdict(), "unmatched")
+
+    def test_topics_that_are_discarded_meanwhile_fail_a_wait(self):
+        self.begin()
+        self.call("PUT", "b", QUEUE)
+        self.publish(["mail", "export"])
+        earlier = self.begin_wait()
+        self.call("PUT", G, {"topics": ["mail"]})
+        later = self.begin_wait()
+        self.call("POST", DISCARD, {"all": True})
+        self.restart(is_crash=True)
+        self.work_off(G)
+        self.assertEqual((earlier()["verdict"], later()["verdict"]), ("cancelled", "cancelled"))
 
     def test_topics_stay_until_a_group_takes_them(self):
         self.begin_queue(["mail", "export", *(f"image.{number}" for number in range(40))])
@@ -328,6 +379,19 @@ class QueueTest(VerdictCase):
         self.assertEqual((answer["whenFull"], answer["lastEventId"]), ("refuse", 1))
         self.call("PUT", "chosen", DURABLE)
         self.assertEqual(self.ask("PUT", "chosen", {"queue": True})[0], 409)
+
+    def test_programs_that_start_together_all_get_the_queue(self):
+        self.begin(ring_max_bytes=512 * MIB, store_max_bytes=256 * MIB)
+        self.publish(["t"])
+        self.call("PUT", G, {})
+
+        def create(_):
+            with contextlib.closing(self.daemon.http()) as connection:
+                status, answer = ask(connection, "PUT", "/bus/b", {"queue": True})
+            return status, answer.get("keepBytes")
+
+        with ThreadPoolExecutor(10) as pool:
+            self.assertEqual(set(pool.map(create, range(10))), {(200, 128 * MIB)})
 
     def test_asking_for_a_durable_bus_ends_its_expiry(self):
         self.begin()

@@ -584,6 +584,12 @@ begin_wait (HwJobQuery *self)
 {
   const HwVerdictScope scope = get_scope (self);
 
+  if (self->selection.topics != NULL)
+    self->message = hw_verdict_rule_out (&scope, &self->reply);
+  if (self->baseline != NULL)
+    hw_baseline_add_groups (self->baseline, &scope);
+  if (self->baseline != NULL || hw_selection_is_narrowed (&self->selection))
+    return;
   self->is_first = TRUE;
   self->baseline = hw_baseline_new (&scope);
   if (self->selection.is_unclaimed && self->selection.tracked->len == 0)
@@ -642,7 +648,7 @@ hw_groups_query (HwGroups *self, HwGroupCall call, HwSelection *selection, GErro
   };
   *selection = (HwSelection){ 0 };
   g_array_set_clear_func (query->reply.items, info_clear);
-  if (hw_request_awaits_groups (request) && query->baseline == NULL)
+  if (request->wait != NULL && request->ids == NULL)
     begin_wait (query);
   move_to (query, &self->queries->walking);
   if (request->operation != HW_OPERATION_LIST_JOBS)

@@ -5,13 +5,14 @@
 
 #include "base/names.h"
 #include "engine/groups/changes.h"
+#include "engine/groups/counters.h"
 
 #include <string.h>
 
 static constexpr guint TOPICS_MAX = 16;
 static constexpr gint64 TOPIC_BYTES = HW_TOPIC_MAX + 128;
 
-#define RECORD_TYPE "(tttba(stau))"
+#define RECORD_TYPE "(tttuba(stau))"
 
 static void
 topic_clear (gpointer data)
@@ -77,6 +78,13 @@ ensure_topic (HwUnmatched *self, const char *topic, guint64 id)
   return &g_array_index (self->topics, HwUnmatchedTopic, self->topics->len - 1);
 }
 
+/* Notes events from @id on whose topics and publishers are not known. */
+static void
+add_unknown_topics (HwUnmatched *self, guint64 id)
+{
+  ensure_topic (self, "", id)->n_principals = HW_UNMATCHED_PRINCIPALS_MAX;
+}
+
 /* Forgets the topics whose events all come after @start_id, and reviews those events again. */
 static void
 restart_review (HwUnmatched *self, guint64 start_id)
@@ -94,7 +102,6 @@ hw_group_begin_review (HwGroup *group, guint64 first_id)
 {
   HwGroups *groups = group->groups;
   HwUnmatched *self = groups->unmatched;
-  gboolean has_patterns = group->filter->patterns != NULL && *group->filter->patterns != NULL;
 
   if (self->topics->len > 0)
     restart_review (change (groups), group->start_id);
@@ -102,8 +109,8 @@ hw_group_begin_review (HwGroup *group, guint64 first_id)
     return;
   /* After a deletion, `from=now` is the way to skip the jobs that are done. */
   if (group->start_id >= first_id && groups->refuses && groups->former.length == 0)
-    ensure_topic (self, "", first_id);
-  else if (group->start_id >= first_id || !has_patterns)
+    add_unknown_topics (self, first_id);
+  else if (group->start_id >= first_id || hw_filter_is_empty (group->filter))
     return;
   change (groups)->end_id = groups->log->last_id;
   self->is_of_queue = groups->refuses;
@@ -120,7 +127,7 @@ hw_groups_review_event (HwGroups *self, const HwEvent *event)
   if (hw_event_ignores_filters (event))
     return;
   HW_FOR_EACH_GROUP (group, self)
-    if (group->start_id < event->id && hw_patterns_match (group->filter->patterns, topic))
+    if (group->start_id < event->id && hw_filter_matches (group->filter, event))
       return;
   entry = ensure_topic (self->unmatched, topic, event->id);
   if (!hw_unmatched_topic_is_of (entry, event->principal))
@@ -135,17 +142,31 @@ hw_groups_end_review (HwGroups *self, gboolean is_complete)
   if (unmatched->reviewed_id >= unmatched->end_id)
     return;
   if (!is_complete)
-    ensure_topic (unmatched, "", unmatched->reviewed_id + 1);
+    add_unknown_topics (unmatched, unmatched->reviewed_id + 1);
   change (self)->reviewed_id = unmatched->end_id;
+}
+
+gboolean
+hw_groups_have_had_a_job (const HwGroups *self)
+{
+  HW_FOR_EACH_GROUP (group, self)
+    for (HwJobState state = 0; state < HW_N_JOB_STATES; state++)
+      if (hw_group_count (group, state) > 0 || group->counters->has_unknown_loss)
+        return TRUE;
+  return self->former.length > 0;
 }
 
 void
 hw_groups_discard_unmatched (HwGroups *self)
 {
-  if (self->unmatched->topics->len == 0)
+  HwUnmatched *unmatched = self->unmatched;
+
+  if (unmatched->topics->len > 0)
+    unmatched->discard_token = g_random_int ();
+  else if (hw_groups_have_had_a_job (self))
     return;
   g_array_set_size (change (self)->topics, 0);
-  self->unmatched->discarded_id = self->log->last_id;
+  unmatched->discarded_id = self->log->last_id;
 }
 
 /* --- The record ------------------------------------------------------------------------------ */
@@ -168,7 +189,8 @@ print (const HwUnmatched *self)
                                                         entry->n_principals, sizeof (guint32)));
     }
   record = g_variant_ref_sink (g_variant_new (RECORD_TYPE, self->reviewed_id, self->end_id,
-                                              self->discarded_id, self->is_of_queue, &topics));
+                                              self->discarded_id, self->discard_token,
+                                              self->is_of_queue, &topics));
   return g_variant_print (record, FALSE);
 }
 
@@ -196,12 +218,12 @@ hw_unmatched_load (HwUnmatched *self, const char *text)
 
   if (record == NULL)
     {
-      ensure_topic (self, "", 1);
+      add_unknown_topics (self, 1);
       self->is_of_queue = TRUE;
       return;
     }
   g_variant_get (record, RECORD_TYPE, &self->reviewed_id, &self->end_id, &self->discarded_id,
-                 &self->is_of_queue, &topics);
+                 &self->discard_token, &self->is_of_queue, &topics);
   while (g_variant_iter_loop (topics, "(&stau)", &topic, &first_id, &principals))
     {
       HwUnmatchedTopic *entry = ensure_topic (self, topic, first_id);

@@ -25,12 +25,13 @@ typedef struct
 
 typedef struct _HwUnmatched
 {
-  GArray *topics;       /* owned, of HwUnmatchedTopic */
-  guint64 reviewed_id;  /* the review goes on after this id */
-  guint64 end_id;       /* the last event that has waited for the first group */
-  guint64 discarded_id; /* the last id of the bus when topics were last discarded */
-  gboolean is_of_queue; /* the bus was a queue when it got its first group */
-  gboolean is_dirty;    /* the record has to be written */
+  GArray *topics;        /* owned, of HwUnmatchedTopic */
+  guint64 reviewed_id;   /* the review goes on after this id */
+  guint64 end_id;        /* the last event that has waited for the first group */
+  guint64 discarded_id;  /* the last id of the bus when its unmatched events were last discarded */
+  guint32 discard_token; /* changes whenever topics are discarded */
+  gboolean is_of_queue;  /* the bus was a queue when it got its first group */
+  gboolean is_dirty;     /* the record has to be written */
 } HwUnmatched;
 
 HwUnmatched *hw_unmatched_new (void);
@@ -46,6 +47,7 @@ void hw_group_begin_review (HwGroup *group, guint64 first_id);
 void hw_groups_review_event (HwGroups *self, const HwEvent *event);
 /* Ends the review. @is_complete: FALSE if a group is deleted, whose scan it may have relied on. */
 void hw_groups_end_review (HwGroups *self, gboolean is_complete);
+gboolean hw_groups_have_had_a_job (const HwGroups *self);
 void hw_groups_discard_unmatched (HwGroups *self);
 
 /* Passes the record to @put if it has changed, or with @is_copy if there is one. Returns: whether

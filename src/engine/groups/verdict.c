@@ -17,6 +17,7 @@ enum
   NONCE,
   UNCLAIMED_HIGH,
   UNCLAIMED_LOW,
+  DISCARDS, /* the token of unmatched.h; its lowest bit is set if any topic concerned the caller */
   N_HEADER_NUMBERS
 };
 
@@ -29,6 +30,7 @@ typedef struct
 
 static constexpr guint ENTRY_NUMBERS = sizeof (Entry) / sizeof (guint32);
 static constexpr gsize NUMBER_DIGITS = 8;
+static constexpr guint32 N_ROUNDS = 6;
 /* A message names at most this many causes. */
 static constexpr guint CAUSES_MAX = 8;
 
@@ -49,32 +51,99 @@ hash_epoch (const HwGroups *groups)
   return g_str_hash (groups->log->epoch) | 1;
 }
 
-/* Returns: the identity of @group in its low half, and the mask for its serial number in the
- * other. No job has the id 0, so this is not the signature of any receipt. */
-static guint64
-sign (const HwBaseline *self, const HwGroup *group)
+/* No job has the id 0, so this is not the signature of any receipt. */
+static guint32
+sign (const HwBaseline *self, const HwGroup *group, guint32 number)
 {
-  return hw_receipt_sign (group->key, 0, get_numbers (self)[NONCE]);
+  return (guint32) hw_receipt_sign (group->key, 0,
+                                    (guint64) number << 32 | get_numbers (self)[NONCE]);
+}
+
+/* Encrypts a serial number with a Feistel network, or with @undoes decrypts it. A mere mask would
+ * let a caller count the cancellations of others, by lowering the number until its verdict changes.
+ */
+static guint32
+scramble (const HwBaseline *self, const HwGroup *group, guint32 serial, gboolean undoes)
+{
+  for (guint32 i = 1; i <= N_ROUNDS; i++)
+    {
+      guint32 step = undoes ? N_ROUNDS + 1 - i : i, shift = step % 2 * 16;
+      guint32 half = serial >> shift & G_MAXUINT16;
+
+      serial ^= (sign (self, group, step << 16 | half) & G_MAXUINT16) << (16 - shift);
+    }
+  return serial;
+}
+
+/* Gets how @group stood when the wait began. @entry: (out): zero for an unknown group. Returns:
+ * whether the wait has seen the group. */
+static gboolean
+find_entry (const HwBaseline *self, const HwGroup *group, Entry *entry)
+{
+  guint32 identity = sign (self, group, 0);
+
+  for (guint i = N_HEADER_NUMBERS; i < self->len; i += ENTRY_NUMBERS)
+    if (get_numbers (self)[i] == identity)
+      {
+        memcpy (entry, get_numbers (self) + i, sizeof *entry);
+        entry->last_serial = scramble (self, group, entry->last_serial, TRUE);
+        return TRUE;
+      }
+  *entry = (Entry){};
+  return FALSE;
+}
+
+static void
+add_entry (HwBaseline *self, const HwGroup *group, const HwSetbacks *start)
+{
+  const Entry entry = { sign (self, group, 0), scramble (self, group, start->last_serial, FALSE),
+                        start->loss_token };
+
+  g_array_append_vals (self, &entry, ENTRY_NUMBERS);
+}
+
+/* Whether the caller may know the name of @topic, by its permissions. */
+static gboolean
+may_work (const HwVerdictScope *scope, const HwUnmatchedTopic *topic)
+{
+  return scope->caller.standing == NULL ||
+         hw_rights_check_topic (scope->selection->rights, &scope->caller, HW_VERB_WORK,
+                                scope->groups->log->name,
+                                *topic->topic != '\0' ? topic->topic : NULL, NULL);
+}
+
+static gboolean
+is_concerned (const HwVerdictScope *scope, const HwUnmatchedTopic *topic)
+{
+  return scope->selection != NULL &&
+         (*topic->topic == '\0' || hw_selection_has_topic (scope->selection, topic->topic)) &&
+         (may_work (scope, topic) || hw_unmatched_topic_is_of (topic, scope->caller.principal));
 }
 
 HwBaseline *
 hw_baseline_new (const HwVerdictScope *scope)
 {
-  const guint32 header[N_HEADER_NUMBERS] = { hash_epoch (scope->groups), g_random_int () };
-  HwBaseline *self =
+  const HwUnmatched *unmatched = scope->groups->unmatched;
+  guint32 header[N_HEADER_NUMBERS] = { hash_epoch (scope->groups), g_random_int (),
+                                       [DISCARDS] = unmatched->discard_token << 1 };
+  HwBaseline *self;
+
+  for (guint i = 0; i < unmatched->topics->len && unmatched->is_of_queue; i++)
+    if (is_concerned (scope, &g_array_index (unmatched->topics, HwUnmatchedTopic, i)))
+      header[DISCARDS] |= 1;
+  self =
     g_array_append_vals (g_array_new (FALSE, FALSE, sizeof (guint32)), header, N_HEADER_NUMBERS);
-
   for (guint i = 0; i < scope->n_judged; i++)
-    {
-      const HwSetbacks *setbacks = scope->judged[i]->setbacks;
-      guint64 signature = sign (self, scope->judged[i]);
-      const Entry entry = { (guint32) signature,
-                            setbacks->last_serial + (guint32) (signature >> 32),
-                            setbacks->loss_token };
-
-      g_array_append_vals (self, &entry, ENTRY_NUMBERS);
-    }
+    add_entry (self, scope->judged[i], scope->judged[i]->setbacks);
   return self;
+}
+
+void
+hw_baseline_add_groups (HwBaseline *self, const HwVerdictScope *scope)
+{
+  for (guint i = 0; i < scope->n_judged && self->len * NUMBER_DIGITS < HW_BASELINE_BYTES_MAX; i++)
+    if (!find_entry (self, scope->judged[i], &(Entry){}))
+      add_entry (self, scope->judged[i], &(HwSetbacks){});
 }
 
 HwBaseline *
@@ -120,24 +189,6 @@ get_unclaimed (const HwBaseline *self)
   return (guint64) get_numbers (self)[UNCLAIMED_HIGH] << 32 | get_numbers (self)[UNCLAIMED_LOW];
 }
 
-/* Gets how @group stood when the wait began. @entry: (out): zero for a newer group. Returns:
- * whether the group existed then. */
-static gboolean
-find_entry (const HwBaseline *self, const HwGroup *group, Entry *entry)
-{
-  guint64 signature = sign (self, group);
-
-  for (guint i = N_HEADER_NUMBERS; i < self->len; i += ENTRY_NUMBERS)
-    if (get_numbers (self)[i] == (guint32) signature)
-      {
-        memcpy (entry, get_numbers (self) + i, sizeof *entry);
-        entry->last_serial -= (guint32) (signature >> 32);
-        return TRUE;
-      }
-  *entry = (Entry){};
-  return FALSE;
-}
-
 char *
 hw_group_dup_baseline (HwGroup *self)
 {
@@ -167,7 +218,7 @@ add_cause (Judgment *self, HwWaitVerdict verdict, const char *format, ...)
   self->reply->verdict = MAX (self->reply->verdict, verdict);
   if (++self->n_causes > CAUSES_MAX)
     return;
-  g_string_append (self->message, self->message->len > 0 ? "\n" : "");
+  g_string_append (self->message, self->message->len > 0 ? ". Also, " : "");
   va_start (arguments, format);
   g_string_append_vprintf (self->message, format, arguments);
   va_end (arguments);
@@ -216,16 +267,24 @@ judge_identity (Judgment *self)
 static void
 judge_failures (Judgment *self)
 {
-  guint64 n = self->scope->n_own_failed;
+  const HwVerdictScope *scope = self->scope;
+  gboolean is_whole_bus = scope->selection != NULL && scope->selection->is_whole_bus;
+  g_autofree char *selector =
+    g_strconcat (self->bus, " --state=failed",
+                 is_whole_bus ? NULL : " --group=", is_whole_bus ? NULL : scope->judged[0]->name,
+                 NULL);
+  guint64 n = scope->n_own_failed;
 
-  for (guint i = 0; i < self->scope->n_judged; i++)
-    if (!is_tracked (self, self->scope->judged[i]))
-      n += hw_group_count (self->scope->judged[i], HW_JOB_FAILED);
+  for (guint i = 0; i < scope->n_judged; i++)
+    if (!is_tracked (self, scope->judged[i]))
+      n += hw_group_count (scope->judged[i], HW_JOB_FAILED);
   self->reply->n_failed = n;
   if (n > 0)
     add_cause (self, HW_WAIT_FAILED,
-               "%" G_GUINT64_FORMAT " %s failed; \"headway jobs %s\" shows %s", n,
-               n == 1 ? "job has" : "jobs have", self->bus, n == 1 ? "it" : "them");
+               "%" G_GUINT64_FORMAT " %s failed; \"headway jobs %s\" shows %s; then run \"headway "
+               "retry %s\" or \"headway cancel %s\"",
+               n, n == 1 ? "job has" : "jobs have", self->bus, n == 1 ? "it" : "them", selector,
+               selector);
 }
 
 /* @start: (nullable): how the group stood when the wait began. */
@@ -293,53 +352,50 @@ judge_unclaimed (Judgment *self)
   return id == 0;
 }
 
-static gboolean
-may_work (const Judgment *self, const char *topic)
+/* Any group can discard the unmatched events of its bus. */
+static const char *
+name_a_group (const Judgment *self)
 {
-  return self->scope->caller.standing == NULL ||
-         hw_rights_check_topic (self->scope->selection->rights, &self->scope->caller, HW_VERB_WORK,
-                                self->bus, topic, NULL);
+  return self->scope->n_judged > 0 ? self->scope->judged[0]->name : "GROUP";
 }
 
 /* Returns: FALSE if the first group has passed over topics that concern the caller. */
 static gboolean
 judge_topics (Judgment *self)
 {
-  const HwGroups *groups = self->scope->groups;
-  const GArray *topics = groups->unmatched->topics;
+  const HwUnmatched *unmatched = self->scope->groups->unmatched;
+  guint32 discards = get_numbers (self->baseline)[DISCARDS];
+  gboolean had_events = get_unclaimed (self->baseline) > 0;
   g_autoptr (GString) names = g_string_new (NULL);
 
-  if (!groups->unmatched->is_of_queue && get_unclaimed (self->baseline) == 0)
-    return TRUE;
-  for (guint i = 0; i < topics->len; i++)
+  for (guint i = 0; i < unmatched->topics->len && (unmatched->is_of_queue || had_events); i++)
     {
-      const HwUnmatchedTopic *entry = &g_array_index (topics, HwUnmatchedTopic, i);
-      gboolean is_visible = may_work (self, *entry->topic != '\0' ? entry->topic : NULL);
-
-      if (!is_visible && !hw_unmatched_topic_is_of (entry, self->scope->caller.principal))
-        continue;
+      const HwUnmatchedTopic *entry = &g_array_index (unmatched->topics, HwUnmatchedTopic, i);
       /* In a full list of principals, the topic may belong to others. */
-      is_visible |= entry->n_principals < HW_UNMATCHED_PRINCIPALS_MAX;
-      g_string_append_printf (names, "%s%s", names->len > 0 ? ", " : "",
-                              is_visible && *entry->topic != '\0' ? entry->topic : "…");
+      gboolean is_named =
+        *entry->topic != '\0' &&
+        (entry->n_principals < HW_UNMATCHED_PRINCIPALS_MAX || may_work (self->scope, entry));
+
+      if (is_concerned (self->scope, entry))
+        g_string_append_printf (names, "%s %s", names->len > 0 ? "," : ":",
+                                is_named ? entry->topic : "…");
     }
   if (names->len > 0)
     add_cause (self, HW_WAIT_UNMATCHED,
-               "no group of bus \"%s\" has taken the waiting events of these topics, so they have "
-               "not run: %s; start a group for them with \"headway work\", or give them up with "
-               "\"headway group discard\"",
-               self->bus, names->str);
-  return names->len == 0;
-}
-
-static gboolean
-has_had_a_job (const HwGroups *groups)
-{
-  HW_FOR_EACH_GROUP (group, groups)
-    for (HwJobState state = 0; state < HW_N_JOB_STATES; state++)
-      if (hw_group_count (group, state) > 0 || group->counters->has_unknown_loss)
-        return TRUE;
-  return groups->former.length > 0;
+               "no group of bus \"%s\" has taken some events that were waiting, so they have not "
+               "run%s; start a group that takes them, or give them up with \"headway group discard "
+               "%s %s\"",
+               self->bus, g_str_equal (names->str, ": …") ? "" : names->str, self->bus,
+               name_a_group (self));
+  else if ((had_events || (discards & 1) != 0) && (discards & ~1u) != unmatched->discard_token << 1)
+    add_cause (
+      self, HW_WAIT_CANCELLED,
+      "events of bus \"%s\" that no group had taken were discarded meanwhile; \"headway log "
+      "%s\" shows the events",
+      self->bus, self->bus);
+  else
+    return TRUE;
+  return FALSE;
 }
 
 /* A caller that may not work learns nothing of the events of others, so only an event of its own
@@ -352,11 +408,12 @@ judge_idleness (Judgment *self)
                         groups->log->last_id > groups->unmatched->discarded_id &&
                         self->scope->selection->tracked->len == 0;
 
-  if ((has_events || get_unclaimed (self->baseline) > 0) && !has_had_a_job (groups))
+  if ((has_events || get_unclaimed (self->baseline) > 0) && !hw_groups_have_had_a_job (groups))
     add_cause (self, HW_WAIT_UNMATCHED,
                "no group of bus \"%s\" has had a job, although the bus has events; compare their "
-               "topics and types with \"headway group list %s --json\"",
-               self->bus, self->bus);
+               "topics and types with \"headway group list %s --json\", or give them up with "
+               "\"headway group discard %s %s\"",
+               self->bus, self->bus, self->bus, name_a_group (self));
 }
 
 /* @is_known: FALSE if the baseline does not say how the wait began. */
@@ -390,12 +447,26 @@ hw_verdict_give (const HwVerdictScope *scope, const HwBaseline *baseline, HwRepl
   if (!is_known || judge_identity (&self))
     judge_jobs (&self, is_known);
   if (self.n_causes > CAUSES_MAX)
-    g_string_append_printf (self.message, "\n%u further causes are not shown",
+    g_string_append_printf (self.message, ". %u further causes are not shown",
                             self.n_causes - CAUSES_MAX);
   if (reply->verdict == HW_WAIT_DONE)
     g_string_append (self.message, "all jobs are done");
   if (reply->verdict == HW_WAIT_UNJUDGED)
     g_string_append (self.message, HW_NO_VERDICT_MESSAGE);
   reply->message = self.message->str;
+  return g_string_free (self.message, FALSE);
+}
+
+char *
+hw_verdict_rule_out (const HwVerdictScope *scope, HwReply *reply)
+{
+  g_autoptr (GArray) baseline = hw_baseline_new (scope);
+  Judgment self = { scope, baseline, scope->groups->log->name, reply, g_string_new (NULL) };
+
+  for (guint i = 0; i < scope->n_judged; i++)
+    judge_losses (&self, scope->judged[i], NULL);
+  if (scope->selection->is_whole_bus)
+    judge_topics (&self);
+  reply->message = self.n_causes > 0 ? self.message->str : NULL;
   return g_string_free (self.message, FALSE);
 }

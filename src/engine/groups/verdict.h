@@ -5,7 +5,7 @@
  * A wait consists of many requests, and may outlast a restart or a change of leader. So headwayd
  * keeps nothing for it. The first answer has a baseline instead, which says how the bus and its
  * groups stood, and which the client sends back. A caller that may only track its own jobs gets it
- * too, so the numbers in it are masked with the secret keys of the groups. */
+ * too, so the numbers in it are encrypted with the secret keys of the groups. */
 #pragma once
 
 #include "engine/groups/private.h"
@@ -27,6 +27,8 @@ typedef struct
 
 /* Returns: (transfer full): the baseline for a wait that begins now. */
 HwBaseline *hw_baseline_new (const HwVerdictScope *scope);
+/* Adds the groups that were created since the wait began, so that it notices their deletion too. */
+void hw_baseline_add_groups (HwBaseline *self, const HwVerdictScope *scope);
 /* Returns: (transfer full) (nullable): NULL with INVALID_OPTION. */
 HwBaseline *hw_baseline_parse (const char *text, GError **error);
 /* Returns: (transfer full). */
@@ -37,3 +39,6 @@ void hw_baseline_set_unclaimed (HwBaseline *self, guint64 id);
 /* Sets the verdict and the members that go with it in @reply. Precondition: no job of @scope is
  * unfinished. Returns: (transfer full): the message, which @reply borrows. */
 char *hw_verdict_give (const HwVerdictScope *scope, const HwBaseline *baseline, HwReply *reply);
+/* For a selection by topic, whose caller waits for the listed jobs by id. It sets a verdict only if
+ * jobs may be missing from that list. Returns: (transfer full): what @reply borrows. */
+char *hw_verdict_rule_out (const HwVerdictScope *scope, HwReply *reply);
