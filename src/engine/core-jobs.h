@@ -9,6 +9,8 @@ G_BEGIN_DECLS
 typedef struct
 {
   HwReportFunc report; /* publishes the job reports of a group on its `report-to` bus */
+  /* Nullable: the hook `defer` of each bus. It makes requests, so the engine cannot name it. */
+  gboolean (*defer) (HwBus *bus, HwBatch *batch, HwInstant now);
 } HwEngineJobs;
 
 G_END_DECLS

@@ -97,7 +97,7 @@ hw_engine_accept_existing (HwEngine *self,
       return;
     }
   if (asked->asks_for_queue)
-    options.keep_bytes = wanted.keep_bytes;
+    options.keep_bytes = MAX (options.is_capped ? options.keep_bytes : 0, wanted.keep_bytes);
   for (const HwField *at = hw_bus_option_fields; at->key != NULL; at++)
     if (is_given (asked, at))
       hw_field_set_number (at, &options, hw_bus_options_get (&wanted, at));

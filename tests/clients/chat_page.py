@@ -109,7 +109,9 @@ class Visitor:
         self.page.wait_text("#notice", "may not have arrived")
         self.page.command("Network.clearBrowserCookies")
         self.page.run("dispatchEvent(new Event('focus'))")
-        self.wait_words("#unsent, #notice", "^The login has changed, and a question may not [^.]*.$")
+        self.wait_words(
+            "#unsent, #notice", "^The login has changed, and a question may not [^.]*.$"
+        )
         self.assertEqual(self.field(), "")
 
     def repeat_a_question_across_a_new_login(self):

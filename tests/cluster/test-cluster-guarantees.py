@@ -33,7 +33,10 @@ from support import IS_LONG, long
 N_JOBS, N_SCHEDULED = (20_000, 1000) if IS_LONG else (2000, 100)
 BATCH = 10
 LEASE_MS = 3000
-GROUPS = {"plain": {"topics": ["job", "timer"]}, "ordered": {"topics": ["step"], "ordered": True}}
+GROUPS = {
+    "plain": {"topics": ["job", "timer"], "types": ["message"]},
+    "ordered": {"topics": ["step"], "ordered": True},
+}
 
 # A worker has asked at `asked`, has got the job at `got`, and has begun to acknowledge it at
 # `ended`.
@@ -265,7 +268,9 @@ class FaultTest(GuaranteeCase):
             "SELECT 1 FROM headway.session JOIN pg_stat_activity USING (pid) "
             f"WHERE node = '{leader.name}' AND backend_xid IS NOT NULL AND wait_event LIKE 'Client%' AND query LIKE '%append%'"
         )
-        large = {"topic": "large", "data": base64.b64encode(os.urandom(600_000)).decode()}
+        # The queue accepts this topic, but no group selects the type.
+        data = base64.b64encode(os.urandom(600_000)).decode()
+        large = {"topic": "job", "type": "large", "data": data}
         is_frozen = threading.Event()
 
         def flood(machine):

@@ -241,8 +241,7 @@ class RowsAreJobsTest(JobsCase):
                 )
                 machine.call("DELETE", "/groups/g", None, 204)
                 machine.call("PUT", "/groups/g", {"from": "now"}, 201)
-        # Status 1 shows that the wait has ended, and that the new group has never had a job.
-        self.assertIn("has had a job", machines[1].shell("headway wait jobs --timeout=20", 1))
+        machines[1].shell("headway wait jobs --timeout=20")
 
     def test_the_commands_wait_for_the_row_that_a_job_commits(self):
         a, b = self.queue()

@@ -4,15 +4,16 @@
 import os
 import signal
 
-from cluster_harness import ClusterCase, main
+from cluster_harness import ClusterCase, main, wait_until
 
 
 class TopicTest(ClusterCase):
     def setUp(self):
         super().setUp()
-        self.leader, self.other = self.pair(queue=True)
+        self.leader = self.machine("a").join(queue=True)
         self.leader.shell("headway pub jobs mail.later 1 --in=1h")
-        self.assertEqual(self.leader.call("GET")["leader"], "a")
+        wait_until(lambda: self.leader.call("GET").get("leader") == "a", "the leader")
+        self.other = self.machine("b").join()
 
     def publish(self, machine, topic):
         status, answer = machine.ask("POST", "/events", {"topic": topic, "data": 1})

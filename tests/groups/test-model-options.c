@@ -357,6 +357,7 @@ pass (Model *self, gint64 ms)
 static char *
 name_topic (guint customer)
 {
+  /* NOLINTNEXTLINE(clang-analyzer-security.ArrayBound): the condition bounds the index */
   return customer < N_CUSTOMERS ? g_strdup (topics[customer]) : g_strdup_printf ("t.%u", customer);
 }
 

@@ -1048,7 +1048,6 @@ class FullServer(Case):
             "worker = Headway.Worker(client=client, bus='b', group='g')",
             "job = worker.next(); print('taken'); input()",
             "job.ack(); worker.flush()",
-            "print(client.describe_group('b', 'g')['done'])",
         )
         program.wait_lines(1)
         self.restart_daemon()
@@ -1056,7 +1055,8 @@ class FullServer(Case):
         self.proceed(program)
         self.wait(lambda: line.pauses)
         self.make_room()
-        self.assertEqual(self.output(program, advice="drops jobs"), ["taken", "1"])
+        self.assertEqual(self.output(program, advice="drops jobs"), ["taken"])
+        self.run_headway("wait", "b", "1", "--timeout=0")
 
     def test_a_publish_gives_up_after_retry_ms_and_other_calls_at_once(self):
         self.fill()

@@ -297,6 +297,12 @@
       <arg name="group" type="o" direction="out"/>
       <arg name="info" type="a{sv}" direction="out"/>
     </method>
+    <method name="JoinGroup">
+      <arg name="name" type="s" direction="in"/>
+      <arg name="options" type="a{sv}" direction="in"/>
+      <arg name="group" type="o" direction="out"/>
+      <arg name="info" type="a{sv}" direction="out"/>
+    </method>
     <method name="ListGroups">
       <arg name="groups" type="aa{sv}" direction="out"/>
     </method>

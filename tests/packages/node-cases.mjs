@@ -164,9 +164,9 @@ export async function aWorkerSendsOnlyTheFromThatItWasGiven(bus) {
   }
   assert.deepEqual(
     proxy.requests
-      .filter(({ method }) => method === 'PUT')
+      .filter(({ method, body }) => method === 'POST' && JSON.parse(body).awaited)
       .map(({ body }) => JSON.parse(body).from),
-    [undefined, undefined, 'oldest'],
+    [undefined, 'now', 'oldest'],
   );
 }
 
@@ -815,6 +815,7 @@ export async function aSharedSignalGivesNoWarning(bus) {
   const stop = new AbortController();
   const { signal } = stop;
   const absent = new Client({ address: `${process.env.HEADWAY_ADDRESS}.absent` });
+  await Promise.all(Array.from({ length: 15 }, (_, n) => client.createGroup(bus, `g${n}`)));
   const calls = Array.from({ length: 15 }, (_, n) => [
     client.work(bus, `g${n}`, () => {}, { signal }),
     client.subscribe(bus, { signal }).next(),

@@ -96,7 +96,8 @@ class Connections(rig.Case):
         self.start_client()
         self.call(
             WORK
-            + "[job.ack, job.fail, job.ack_with_result][job.event.id % 3](*['1'][:job.event.id % 3])"
+            + "[job.ack, job.fail, job.ack_with_result][job.event.id % 3](*['1'][:job.event.id % 3])",
+            "failed",
         )
         group = self.daemon.call("GET", "/bus/q/groups/g")
         self.assertEqual((group["done"], group["failed"]), (20, 10))
@@ -109,7 +110,7 @@ class Connections(rig.Case):
         for option in "", "from_now=True", "from_oldest=True":
             self.call(WORK.replace("attempts=1", option) + "pass")
         self.assertEqual(
-            [put.body.get("from") for put in self.proxy.seen("PUT")], [None, "now", "oldest"]
+            [join.body.get("from") for join in self.proxy.seen("/join")], [None, "now", "oldest"]
         )
 
     def test_a_cut_outcome_counts_once(self):
@@ -118,7 +119,7 @@ class Connections(rig.Case):
         for cut in CUTS:
             self.proxy.spoil("/ack", cut)
             self.proxy.spoil("/nack", cut)
-        self.call(WORK + "job.ack_with_result(1) if job.event.id % 2 else job.nack('no')")
+        self.call(WORK + "job.ack_with_result(1) if job.event.id % 2 else job.nack('no')", "failed")
         group = self.daemon.call("GET", "/bus/q/groups/g")
         self.assertEqual((group["done"], group["failed"], self.proxy.faults), (2, 2, []))
 

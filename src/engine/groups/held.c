@@ -63,16 +63,6 @@ hw_measure_unfinished (guint64 n, guint64 bytes)
                    .disk = (gint64) (bytes + n * EVENT_DISK + MIN (n, 1) * ROW_DISK) };
 }
 
-/* The size is lifted well before the jobs exceed what the bus could hold beyond its history. */
-void
-hw_groups_review_size (HwGroups *self)
-{
-  const HwBusOptions *options = &self->log->options;
-
-  self->log->jobs.lifts_size = hw_bus_options_keeps_backlog (options) && self->list->len > 0 &&
-                               hw_groups_measure_unfinished (self) > options->keep_bytes / 8;
-}
-
 /* The history of a dropping bus can be deleted at any time, so only its held events are charged. A
  * refusing bus is charged for all unfinished events and their rows in advance, because it has to
  * hold them when retention passes them later, and cannot refuse them then. */
@@ -88,7 +78,6 @@ hw_groups_charge (HwGroups *self)
     (gint64) hw_unfinished_measure (&self->unfinished) + hw_ranking_measure (&self->ranking);
   cost.memory += hw_unmatched_measure (self->unmatched);
   cost.disk += hw_unmatched_measure (self->unmatched);
-  hw_groups_review_size (self);
   self->log->jobs.unfinished_bytes = self->refuses ? self->unfinished.bytes - self->held->bytes : 0;
   hw_usage_charge (&self->log->usage, self->log->usage.creator,
                    hw_cost_subtract (cost, self->held->charged));

@@ -30,5 +30,3 @@ HwCost hw_measure_unfinished (guint64 n, guint64 bytes);
 void hw_groups_charge (HwGroups *self);
 /* Whether the creator of the bus may add @cost. FALSE with QUOTA_EXCEEDED. */
 gboolean hw_groups_afford (HwGroups *self, HwCost cost, HwPriority priority, GError **error);
-/* Updates `lifts_size` of the log. hw_groups_charge() does that too. */
-void hw_groups_review_size (HwGroups *self);

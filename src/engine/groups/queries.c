@@ -173,6 +173,8 @@ judge (HwJobQuery *self)
 
   if (self->baseline != NULL)
     self->message = hw_verdict_give (&scope, self->baseline, &self->reply);
+  else if (self->checks_topics)
+    self->message = hw_verdict_rule_out (&scope, &self->reply);
 }
 
 static void
@@ -231,7 +233,7 @@ end_watching (HwJobQuery *self)
     }
   if (self->end_us == 0 || self->is_outdated)
     {
-      if (is_over)
+      if (is_over || self->checks_topics)
         judge (self);
       self->reply.is_finished = is_over;
       begin_walk (self);
@@ -584,8 +586,7 @@ begin_wait (HwJobQuery *self)
 {
   const HwVerdictScope scope = get_scope (self);
 
-  if (self->selection.topics != NULL)
-    self->message = hw_verdict_rule_out (&scope, &self->reply);
+  self->checks_topics = self->selection.topics != NULL;
   if (self->baseline != NULL)
     hw_baseline_add_groups (self->baseline, &scope);
   if (self->baseline != NULL || hw_selection_is_narrowed (&self->selection))

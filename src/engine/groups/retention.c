@@ -143,6 +143,16 @@ hw_groups_measure_unfinished (const HwGroups *self)
                                 : self->unfinished.bytes;
 }
 
+/* The size is lifted well before the jobs exceed what the bus could hold beyond its history. */
+void
+hw_groups_review_size (HwGroups *self)
+{
+  const HwBusOptions *options = &self->log->options;
+
+  self->log->jobs.lifts_size = hw_bus_options_keeps_backlog (options) && self->list->len > 0 &&
+                               hw_groups_measure_unfinished (self) > options->keep_bytes / 8;
+}
+
 HwJobExtent
 hw_groups_get_extent (const HwGroups *self)
 {

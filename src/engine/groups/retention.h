@@ -9,3 +9,5 @@
 
 /* Holds or loses the jobs below @first_id. TRUE if the work of one turn was not enough. */
 gboolean hw_groups_examine (HwGroups *self, guint64 first_id);
+/* Updates `lifts_size` of the log. Call it whenever the unfinished jobs may have grown. */
+void hw_groups_review_size (HwGroups *self);

@@ -17,7 +17,7 @@ enum
   NONCE,
   UNCLAIMED_HIGH,
   UNCLAIMED_LOW,
-  DISCARDS, /* the token of unmatched.h; its lowest bit is set if any topic concerned the caller */
+  DISCARDS, /* the token of unmatched.h; its lowest bit is set if a topic may concern the caller */
   N_HEADER_NUMBERS
 };
 
@@ -131,6 +131,8 @@ hw_baseline_new (const HwVerdictScope *scope)
   for (guint i = 0; i < unmatched->topics->len && unmatched->is_of_queue; i++)
     if (is_concerned (scope, &g_array_index (unmatched->topics, HwUnmatchedTopic, i)))
       header[DISCARDS] |= 1;
+  if (unmatched->is_of_queue && unmatched->reviewed_id < unmatched->end_id)
+    header[DISCARDS] |= 1;
   self =
     g_array_append_vals (g_array_new (FALSE, FALSE, sizeof (guint32)), header, N_HEADER_NUMBERS);
   for (guint i = 0; i < scope->n_judged; i++)
@@ -221,6 +223,7 @@ add_cause (Judgment *self, HwWaitVerdict verdict, const char *format, ...)
   g_string_append (self->message, self->message->len > 0 ? ". Also, " : "");
   va_start (arguments, format);
   g_string_append_vprintf (self->message, format, arguments);
+  /* NOLINTNEXTLINE(clang-analyzer-security.VAList): it does not know the va_start() of C23 */
   va_end (arguments);
 }
 
@@ -467,6 +470,8 @@ hw_verdict_rule_out (const HwVerdictScope *scope, HwReply *reply)
     judge_losses (&self, scope->judged[i], NULL);
   if (scope->selection->is_whole_bus)
     judge_topics (&self);
-  reply->message = self.n_causes > 0 ? self.message->str : NULL;
+  if (self.n_causes == 0)
+    g_string_append (self.message, "no job is known to be missing");
+  reply->message = self.message->str;
   return g_string_free (self.message, FALSE);
 }

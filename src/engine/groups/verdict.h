@@ -39,6 +39,7 @@ void hw_baseline_set_unclaimed (HwBaseline *self, guint64 id);
 /* Sets the verdict and the members that go with it in @reply. Precondition: no job of @scope is
  * unfinished. Returns: (transfer full): the message, which @reply borrows. */
 char *hw_verdict_give (const HwVerdictScope *scope, const HwBaseline *baseline, HwReply *reply);
-/* For a selection by topic, whose caller waits for the listed jobs by id. It sets a verdict only if
- * jobs may be missing from that list. Returns: (transfer full): what @reply borrows. */
+/* For a selection by topic, whose caller waits for the listed jobs by id. It sets a message, but a
+ * verdict only if jobs may be missing from that list. Returns: (transfer full): what @reply
+ * borrows. */
 char *hw_verdict_rule_out (const HwVerdictScope *scope, HwReply *reply);

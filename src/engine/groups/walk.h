@@ -63,9 +63,10 @@ struct _HwJobQuery
   guint next_watch;
   guint n_unfinished;
 
-  HwBaseline *baseline; /* owned; NULL unless the query is to give a verdict */
-  gboolean is_first;    /* the baseline is new, so the wait has begun with this query */
-  gboolean is_outdated; /* the bus has got a group that the query has not selected */
+  HwBaseline *baseline;   /* owned; NULL unless the query is to give a verdict */
+  gboolean is_first;      /* the baseline is new, so the wait has begun with this query */
+  gboolean checks_topics; /* it is to say whether jobs on its topics may be missing */
+  gboolean is_outdated;   /* the bus has got a group that the query has not selected */
   /* For a caller that may only track its own jobs: */
   gboolean has_waited;  /* the walk has been interrupted to wait for one of them */
   guint64 n_own_failed; /* the failed ones that the walk has found */
