@@ -620,6 +620,7 @@ class MixedTest(ExpiryCase):
         new.post({"topic": "other"}, {}, {})
         new.call("POST", "/groups/g/join", {"topics": ["t"]}, 201)
         new.call("POST", "/jobs/cancel", {"ids": [2]})
+        baseline = new.call("GET", "/jobs?wait=0")["baseline"]
         old = self.old_machine().join()
         new.stop()
         wait_until(lambda: old.call("GET").get("leader") == "old", "the old leader")
@@ -631,7 +632,9 @@ class MixedTest(ExpiryCase):
         old.stop()
         new.start()
         new.join().shell("headway work jobs g --until-empty -- true")
-        self.assertIn("have not run: other", new.shell("headway wait jobs", 1))
+        # It has deleted the records of the verdict, which fails only the wait that was under way.
+        self.assertEqual(new.call("GET", f"/jobs?wait=20&baseline={baseline}")["verdict"], "lost")
+        new.shell("headway wait jobs")
 
     def test_it_wakes_and_follows_a_resting_bus(self):
         old, new = self.old_machine().join(), self.machine("new").join()
