@@ -9,9 +9,16 @@ import Ajv from 'ajv/dist/2020.js';
 
 // The document allows members that later versions add. Without `isOpen` they count as undocumented.
 function closed(value) {
-  return JSON.parse(JSON.stringify(value), (key, node) =>
-    node?.type === 'object' && node.properties ? { additionalProperties: false, ...node } : node,
-  );
+  return JSON.parse(JSON.stringify(value), (key, node) => {
+    if (node?.type !== 'object' || !node.properties) return node;
+    // A closed schema would refuse the members of one that extends it, so the two are merged.
+    const base = document.components.schemas[node.allOf?.[0].$ref?.split('/').at(-1)];
+    const merged = base && {
+      ...base,
+      properties: { ...closed(base).properties, ...node.properties },
+    };
+    return { additionalProperties: false, ...(merged ?? node) };
+  });
 }
 
 const { document, samples, isOpen } = await json(process.stdin);
