@@ -3,7 +3,6 @@
 
 import json
 
-from cli_case import PATIENCE
 from run_case import RunCase
 from unittest_tap import main
 
