@@ -449,7 +449,7 @@ class Sources(flavors.Case):
             publisher.pipe("t", lines(job))
 
         with self.direct.publisher(f"{self.bus}.log") as publisher:
-        with self.assertRaisesRegex(headway.JobFailed, "cancelled"):
+            with self.assertRaisesRegex(headway.JobFailed, "cancelled"):
                 self.direct.work(self.bus, "g", handle, until_empty=True)
         self.assertEqual((closed, self.direct.position(f"{self.bus}.log")), ([1], "0"))
 
