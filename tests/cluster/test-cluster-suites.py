@@ -39,7 +39,7 @@ LEFT_OUT = {
     "wait_fails_after_each_crash_of_a_bus_in_memory the_replaced_jobs_of_one_topic_do_not_hold_up_another",
     "they are about the bus that a command creates": "missing_bus_becomes_a_queue pattern_waits_for_the_bus every "
     "from_now_includes_the_event_that_creates_the_bus "
-    "group_create_and_pub_wait_make_a_queue_too",
+    "group_create_and_pub_wait_make_a_queue_too a_refused_topic_is_accepted_once_it_has_a_group",
     "the leader refuses such answers sooner": "unread_answers_count_against_their_caller_alone",
     "the limit of a principal is approximate": "publisher_says_why_it_waits",
 }
