@@ -51,8 +51,7 @@ on_moved (const GError *error, gpointer user_data)
       Waiter *waiter = &g_array_index (waiters, Waiter, i);
 
       waiter->func (move->engine, &waiter->caller, bus, waiter->data);
-      g_clear_pointer (&waiter->caller.principal, hw_principal_unref);
-      g_clear_pointer (&waiter->caller.standing, hw_standing_unref);
+      hw_caller_clear (&waiter->caller);
     }
 }
 

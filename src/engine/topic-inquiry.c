@@ -17,7 +17,7 @@ typedef struct _HwTopicInquiry
   HwEngine *engine;       /* borrowed */
   HwBus *bus;             /* owned */
   GQueue batches;         /* HwBatch (owned) */
-  guint n_decided;        /* the first so many of `batches` */
+  guint n_decided;        /* how many leading `batches` the answer covers */
   GHashTable *principals; /* owned: the set of those of `batches` */
   char **patterns;        /* owned, nullable: the answer */
   HwReplyTo reply_to;

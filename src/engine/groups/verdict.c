@@ -272,10 +272,9 @@ judge_failures (Judgment *self)
 {
   const HwVerdictScope *scope = self->scope;
   gboolean is_whole_bus = scope->selection != NULL && scope->selection->is_whole_bus;
-  g_autofree char *selector =
-    g_strconcat (self->bus, " --state=failed",
-                 is_whole_bus ? NULL : " --group=", is_whole_bus ? NULL : scope->judged[0]->name,
-                 NULL);
+  g_autofree char *selector = is_whole_bus ? g_strdup_printf ("%s --state=failed", self->bus)
+                                           : g_strdup_printf ("%s --state=failed --group=%s",
+                                                              self->bus, scope->judged[0]->name);
   guint64 n = scope->n_own_failed;
 
   for (guint i = 0; i < scope->n_judged; i++)
