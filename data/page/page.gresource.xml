@@ -5,6 +5,7 @@
     <file>backlog.js</file>
     <file>compose.js</file>
     <file>events.js</file>
+    <file>guards.js</file>
     <file>history.js</file>
     <file>index.html</file>
     <file>job-actions.js</file>

@@ -115,7 +115,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: A guard on {{ $labels.instance }} is not running, so its events wait or are denied.
+          summary: A guard on {{ $labels.instance }} is not running, so its events wait or are refused.
 
       - alert: HeadwayGroupsUnlabeled
         expr: headway_groups_unlabeled > 0

@@ -1046,3 +1046,21 @@ hw_json_append_bytes (GString *json, const char *text, gsize length)
   hw_json_append_string (json, valid->str, valid->len);
   return repaired;
 }
+
+gboolean
+hw_json_equal (HwSlice a, HwSlice b)
+{
+  gboolean is_in_string = FALSE, is_escaped = FALSE;
+
+  for (gsize i = 0, k = 0;; i++, k++)
+    {
+      while (!is_in_string && i < a.length && g_ascii_isspace (a.text[i]))
+        i++;
+      while (!is_in_string && k < b.length && g_ascii_isspace (b.text[k]))
+        k++;
+      if (i == a.length || k == b.length || a.text[i] != b.text[k])
+        return i == a.length && k == b.length;
+      is_in_string ^= a.text[i] == '"' && !is_escaped;
+      is_escaped = a.text[i] == '\\' && !is_escaped;
+    }
+}

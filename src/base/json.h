@@ -111,6 +111,8 @@ gboolean hw_json_get_int (const HwJson *number, int maximum, int *value);
 gboolean hw_json_get_boolean (const HwJson *json, gboolean *value);
 /* TRUE for a number that fits a double without becoming infinite. */
 gboolean hw_json_is_finite (const HwJson *json);
+/* Whether two valid texts differ at most in the white space between their tokens. */
+gboolean hw_json_equal (HwSlice a, HwSlice b);
 
 /* Copies validated JSON, with blanks for CR and LF, so that it fits on one `data:` line. */
 void hw_json_copy_line (char *to, const char *text, gsize length);

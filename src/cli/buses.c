@@ -139,6 +139,39 @@ mention_awaited (HeadwayClient *client)
   headway_subscription_close (subscription);
 }
 
+/* No other list shows these guards. They go to standard error, because programs take each row of
+ * the table for a bus that exists. */
+static void
+mention_guards (HwCli *cli)
+{
+  g_autoptr (GVariant) reply = hw_cli_dbus_call (cli, NULL, HW_DBUS_MANAGER_INTERFACE,
+                                                 "ListAwaitingGuards", NULL, "(aa{sv})", NULL);
+  g_autoptr (GVariant) guards = reply != NULL ? g_variant_get_child_value (reply, 0) : NULL;
+
+  for (gsize i = 0; guards != NULL && i < g_variant_n_children (guards); i++)
+    {
+      g_autoptr (GVariant) guard = g_variant_get_child_value (guards, i);
+      g_autofree char *bus = hw_cli_dbus_dup_text (guard, "bus");
+      g_autofree char *name = hw_cli_dbus_dup_text (guard, "name");
+      g_autofree char *command = hw_cli_dup_removal_command (cli, bus, name);
+      gboolean is_absent = hw_cli_dbus_has_text (guard, "state", "gone") ||
+                           hw_cli_dbus_has_text (guard, "state", "expected");
+      guint n_more = (guint) hw_cli_dbus_get_number (guard, "more");
+
+      if (is_absent && hw_bus_is_prefix (bus))
+        hw_cli_say (_ ("the guard %s of the buses %s is not running; to remove it, run: %s"), name,
+                    bus, command);
+      else if (is_absent)
+        hw_cli_say (_ ("bus \"%s\" does not exist, but has the guard %s, which is not running; to "
+                       "remove it, run: %s"),
+                    bus, name, command);
+      else if (!hw_bus_is_prefix (bus))
+        hw_cli_say (_ ("bus \"%s\" does not exist, but has the guard %s"), bus, name);
+      if (n_more > 0)
+        hw_cli_say (ngettext ("… %u more", "… %u more", n_more), n_more);
+    }
+}
+
 int
 hw_cli_buses (HwCli *cli, char **argv)
 {
@@ -158,6 +191,8 @@ hw_cli_buses (HwCli *cli, char **argv)
   if (buses == NULL)
     return hw_cli_fail (error);
   status = json ? print_json (buses) : print_table (buses);
+  if (cli->http_url == NULL)
+    mention_guards (cli);
   if (!json && isatty (STDOUT_FILENO))
     mention_awaited (hw_cli_get_client (cli));
   return status;

@@ -18,8 +18,9 @@ guint64 hw_cli_bus_get_disk_bytes (GVariant *bus);
 /* Asks the daemon for a bus and prints it. Does not create the bus. Returns the exit status. */
 int hw_cli_bus_info_show (HwCli *cli, const char *name, gboolean json);
 
-/* Returns: (transfer full): the shell command that removes @guard from @bus of this instance. */
-char *hw_cli_dup_removal_command (HwCli *cli, const char *bus, const char *guard);
+/* Returns: (transfer full): the shell command that removes @guard from the bus or prefix @scope of
+ * this instance. */
+char *hw_cli_dup_removal_command (HwCli *cli, const char *scope, const char *guard);
 
 /* Tells the user of each guard of the closed @bus, and how to remove it. */
 void hw_cli_say_guards_stay (HwCli *cli, const char *bus);

@@ -474,9 +474,13 @@ add_handler (Table *table, const char *bus, JsonObject *row)
 {
   g_autofree char *name = dup_text (row, "name");
   g_autofree char *state = dup_text (row, "state");
-  char *cells[] = { name_row (bus, row, name),    dup_principal (row),
-                    dup_text (row, "phase"),      format_count (row, "queued"),
-                    format_count (row, "missed"), describe_handler (row, state) };
+  g_autofree char *scope = dup_text (row, "bus");
+  char *cells[] = { name_row (*bus != '\0' ? bus : scope, row, name),
+                    dup_principal (row),
+                    dup_text (row, "phase"),
+                    format_count (row, "queued"),
+                    format_count (row, "missed"),
+                    describe_handler (row, state) };
 
   table_add_row (table, !g_str_equal (state, "ready"), get_number (row, "queued"), cells);
 }
@@ -740,6 +744,7 @@ hw_cli_top_view_create_lines (const GPtrArray *reports, guint width, guint heigh
           add_memory (lines, report, width);
           add_backlog (lines, report, width);
           add_list (&tables[AWAITED], report, "awaited", add_awaited);
+          add_list (&tables[HANDLERS], report, "handlers", add_handler);
         }
     }
   add_tables (lines, tables, width, height, colour);

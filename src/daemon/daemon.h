@@ -9,6 +9,7 @@ G_BEGIN_DECLS
 
 /* The kind of the records in which the store keeps tokens. */
 #define HW_TOKEN_RECORDS "token"
+#define HW_GUARD_RECORDS "handler"
 
 #define HW_TYPE_DAEMON (hw_daemon_get_type ())
 G_DECLARE_FINAL_TYPE (HwDaemon, hw_daemon, HW, DAEMON, GObject)

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #define TOKEN_PREFIX HW_TOKEN_RECORDS "/"
+#define GUARD_PREFIX HW_GUARD_RECORDS "/"
 
 static void
 print_contents (const HwBackup *backup)
@@ -132,12 +133,50 @@ choose_tokens (HwBackup *backup, HwFolder *folder, const char *choice, GError **
   return hw_backup_put_records (backup, folder, TOKEN_PREFIX, present, error);
 }
 
+/* A guard that was lost would let its events pass unchecked, so those of both databases are kept.
+ * @lines: gets a line for each of them. */
+static gboolean
+merge_guards (HwBackup *backup, HwFolder *folder, GString *lines, GError **error)
+{
+  g_autoptr (HwRecords) present = NULL;
+  g_autoptr (GError) failure = NULL;
+  gboolean has_changed = FALSE;
+
+  if (!hw_backup_read_present (folder, &present, &failure))
+    g_printerr (_ ("headwayd: cannot read the guards of the present database, so those that the "
+                   "backup lacks check nothing until they run again: %s\n"),
+                failure->message);
+  if (present == NULL)
+    present = hw_records_new ();
+  for (HwRecordIter at = { present, GUARD_PREFIX }; hw_record_iter_next (&at);)
+    {
+      hw_records_put (backup->records, g_strdup (at.text), GUARD_PREFIX "%s", at.name);
+      has_changed = TRUE;
+    }
+  for (HwRecordIter at = { backup->records, GUARD_PREFIX }; hw_record_iter_next (&at);)
+    {
+      g_autofree char *bus = g_strndup (at.name, strcspn (at.name, "/"));
+      const char *name = at.name + MIN (strlen (bus) + 1, strlen (at.name));
+
+      if (g_tree_lookup (present, g_tree_node_key (at.node)) != NULL)
+        g_string_append_printf (lines,
+                                _ ("The guard %s of %s was kept from the previous database.\n"),
+                                name, bus);
+      else
+        g_string_append_printf (lines, _ ("The guard %s of %s was taken from the backup.\n"), name,
+                                bus);
+    }
+  return !has_changed ||
+         hw_backup_put_records (backup, folder, GUARD_PREFIX, backup->records, error);
+}
+
 static gboolean
 restore_from (int fd, const HwDaemonOptions *options, GError **error)
 {
   g_autoptr (HwFolder) folder = NULL;
   g_auto (HwBackup) backup = { 0 };
   g_autofree char *kept = NULL;
+  g_autoptr (GString) guards = g_string_new (NULL);
   gboolean is_restored;
 
   if (!hw_user_become_owner (options, error))
@@ -148,11 +187,13 @@ restore_from (int fd, const HwDaemonOptions *options, GError **error)
   is_restored = hw_backup_stage (&backup, fd, folder, error) &&
                 (options->allows_damage || check_events (&backup, error)) &&
                 choose_tokens (&backup, folder, options->restored_tokens, error) &&
+                merge_guards (&backup, folder, guards, error) &&
                 hw_backup_install (folder, &kept, error);
   hw_backup_discard (folder);
   if (!is_restored)
     return FALSE;
   print_contents (&backup);
+  g_print ("%s", guards->str);
   g_print (_ ("The backup was restored to %s.\n"), folder->path);
   if (kept != NULL)
     g_print (_ ("The previous database is kept as %s.\n"), kept);

@@ -67,7 +67,7 @@ handle_open_publisher (HwDBusCall *call)
 /* For a bus that does not exist yet (decision 91). Returns: (transfer none) (nullable): NULL once
  * @call is refused. */
 static HwBus *
-await_bus (HwDBusCall *call, HwRight right)
+await_bus (HwDBusCall *call, HwRight right, gboolean is_prefix)
 {
   g_autofree char *name = hw_dbus_path_to_bus (g_dbus_message_get_path (call->message));
   GError *error = NULL;
@@ -79,7 +79,8 @@ await_bus (HwDBusCall *call, HwRight right)
       return NULL;
     }
   bus =
-    hw_engine_await (call->door->engine, &call->peer->caller, name, right, hw_clock_now (), &error);
+    (is_prefix ? hw_engine_await_prefix : hw_engine_await) (call->door->engine, &call->peer->caller,
+                                                            name, right, hw_clock_now (), &error);
   if (bus == NULL)
     hw_dbus_call_fail (call, error);
   return bus;
@@ -92,7 +93,7 @@ handle_subscribe (HwDBusCall *call)
 
   if (call->object != NULL)
     hw_dbus_subscribe (call, get_self (call)->bus, get_self (call)->gates);
-  else if ((bus = await_bus (call, HW_RIGHT_SUBSCRIBE)) != NULL)
+  else if ((bus = await_bus (call, HW_RIGHT_SUBSCRIBE, FALSE)) != NULL)
     hw_dbus_subscribe (call, bus, NULL);
 }
 
@@ -101,6 +102,7 @@ handle_register_handler (HwDBusCall *call)
 {
   g_autoptr (GVariant) options = g_variant_get_child_value (call->arguments, 2);
   g_autofree char *name = hw_dbus_path_to_bus (g_dbus_message_get_path (call->message));
+  gboolean is_prefix = name != NULL && hw_bus_is_prefix (name);
   gboolean awaits = FALSE;
   const char *phase;
   gboolean is_pre = g_variant_lookup (options, "phase", "&s", &phase) &&
@@ -110,9 +112,10 @@ handle_register_handler (HwDBusCall *call)
   g_variant_lookup (options, "await", "b", &awaits);
   if (call->object != NULL)
     hw_dbus_register_handler (call, get_self (call)->bus);
-  else if (!awaits || g_strcmp0 (name, HW_RESERVED_BUS) == 0)
+  else if ((!awaits && !is_prefix) || g_strcmp0 (name, HW_RESERVED_BUS) == 0)
     hw_dbus_call_reject_path (call);
-  else if ((bus = await_bus (call, is_pre ? HW_RIGHT_DECIDE : HW_RIGHT_SUBSCRIBE)) != NULL)
+  else if ((bus = await_bus (call, is_pre ? HW_RIGHT_DECIDE : HW_RIGHT_SUBSCRIBE, is_prefix)) !=
+           NULL)
     hw_dbus_register_handler (call, bus);
 }
 
@@ -162,13 +165,17 @@ handle_list_handlers (HwDBusCall *call)
 {
   g_autofree char *name = hw_dbus_path_to_bus (g_dbus_message_get_path (call->message));
   HwEngine *engine = call->door->engine;
-  HwBus *bus = name != NULL ? hw_guards_find_bus (engine, name) : NULL;
-  const GPtrArray *handlers = hw_dispatcher_get_handlers (engine->dispatcher, bus);
+  g_autoptr (GPtrArray) handlers = NULL;
 
-  if (call->object == NULL && (handlers == NULL || handlers->len == 0))
+  /* The door checks the permission only for the name of a bus. */
+  if (name != NULL && hw_bus_scope_check (name, NULL) &&
+      hw_engine_may_use (engine, &call->peer->caller, name))
+    handlers =
+      hw_dispatcher_list_handlers (engine->dispatcher, hw_guards_find_bus (engine, name), name);
+  if (handlers == NULL || (call->object == NULL && handlers->len == 0))
     hw_dbus_call_reject_path (call);
   else
-    hw_dbus_call_return (call, g_variant_new ("(@aa{sv})", hw_dbus_list_handlers (handlers)));
+    hw_dbus_return_handlers (call, handlers, name);
 }
 
 static void

@@ -163,6 +163,16 @@ hw_engine_count_buses (const HwEngine *self)
   return g_hash_table_size (self->entries) - self->n_awaited;
 }
 
+/* The awaited buses that may yet be created, unlike that of the statistics and those of prefixes.
+ */
+static inline guint
+hw_engine_count_awaited (const HwEngine *self)
+{
+  guint n_others = (self->stats != NULL ? 1 : 0) + g_hash_table_size (self->dispatcher->prefixes);
+
+  return self->n_awaited - MIN (n_others, self->n_awaited);
+}
+
 typedef enum
 {
   HW_ENGINE_BUS_AWAITED,

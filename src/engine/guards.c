@@ -5,6 +5,7 @@
 
 #include "base/error.h"
 #include "base/names.h"
+#include "engine/admission.h"
 #include "engine/event/topic.h"
 #include "engine/registry.h"
 
@@ -94,6 +95,35 @@ ensure_stored (HwEngine *engine, const char *key, HwHandler *handler)
 
 /* --- Registering ---------------------------------------------------------------------------- */
 
+/* A guard that takes a derived name replaces its predecessor, so the error lists those names.
+ * @bus: (nullable). */
+static gboolean
+check_name (HwEngine *engine, HwBus *bus, const char *name, GError **error)
+{
+  const GPtrArray *handlers = hw_dispatcher_get_handlers (engine->dispatcher, bus);
+  g_autoptr (GString) stored = NULL;
+
+  if (*name != '\0')
+    return TRUE;
+  stored = g_string_new (NULL);
+  for (guint i = 0; handlers != NULL && i < handlers->len; i++)
+    {
+      HwHandlerInfo info = hw_handler_get_info (handlers->pdata[i]);
+
+      if (info.is_stored && g_str_has_suffix (info.name, HW_DERIVED_NAME_SUFFIX))
+        g_string_append_printf (
+          stored, "%s%s",
+          stored->len > 0
+            ? ", "
+            : "; to take the place of a guard that was stored without one, use its name: ",
+          info.name);
+    }
+  return HW_REFUSE (
+    error, HW_ERROR_INVALID_OPTION,
+    "a guard needs a name; set it with --name, or with the property \"name\" in libheadway%s",
+    stored->str);
+}
+
 /* Guards with the same name stand in for each other. They must therefore have the same
  * patterns, or the topics of one of them could be left unguarded. Two programs with the same
  * derived name may still check different things, so those cannot run together at all. */
@@ -107,13 +137,13 @@ check_namesakes (HwEngine *engine, HwBus *bus, const HwHandlerOptions *options, 
     {
       HwHandlerInfo info = hw_handler_get_info (handlers->pdata[i]);
 
-      if (!info.is_guard || info.state > HW_HANDLER_SUSPENDED ||
+      if (!info.is_stored || info.state > HW_HANDLER_SUSPENDED ||
           !g_str_equal (info.name, options->name))
         continue;
       if (g_str_has_suffix (info.name, HW_DERIVED_NAME_SUFFIX) && info.origin != options->origin)
         return HW_REFUSE (error, HW_ERROR_INVALID_OPTION,
                           "the guard \"%s\" is already running; to run a second one with the same "
-                          "command and patterns, give each a name",
+                          "object path and patterns, give each a name",
                           info.name);
       if (!g_strv_equal (info.patterns, options->patterns != NULL ? options->patterns : all))
         return HW_REFUSE (error, HW_ERROR_INVALID_OPTION,
@@ -142,6 +172,10 @@ hw_guards_check (HwEngine *engine,
   if (g_str_equal (bus->log->name, HW_RESERVED_BUS))
     return HW_REFUSE (error, HW_ERROR_INVALID_OPTION,
                       "the statistics on bus \"" HW_RESERVED_BUS "\" cannot have a guard");
+  if (!check_name (engine, bus, options->name, error))
+    return FALSE;
+  if (options->is_temporary)
+    return TRUE;
   if (!check_namesakes (engine, bus, options, error))
     return FALSE;
   /* A guard that could not register again would deny its events for ever. So if it already has a
@@ -170,7 +204,7 @@ find_latest (HwEngine *engine, HwBus *bus, const char *name, HwHandlerState stat
     {
       HwHandlerInfo info = hw_handler_get_info (handlers->pdata[i - 1]);
 
-      if (info.is_guard && info.state <= state_max && g_str_equal (info.name, name))
+      if (info.is_stored && info.state <= state_max && g_str_equal (info.name, name))
         return handlers->pdata[i - 1];
     }
   return NULL;
@@ -220,7 +254,7 @@ hw_guards_commit (HwEngine *engine, HwHandler *handler, HwStoreDone done, gpoint
 static void
 on_handler_ended (HwEngine *engine, HwHandler *handler)
 {
-  if (hw_handler_get_info (handler).is_guard)
+  if (hw_handler_get_info (handler).is_stored)
     hw_guards_commit (engine, handler, NULL, NULL);
 }
 
@@ -235,10 +269,13 @@ check_removal (HwEngine *engine, HwBus *bus, const char *bus_name, const char *n
       g_propagate_error (error, hw_error_new_stopping ());
       return FALSE;
     }
+  if (!check_name (engine, bus, name, error))
+    return FALSE;
   if (bus == NULL || find_latest (engine, bus, name, HW_HANDLER_DRAINING) == NULL)
     return HW_REFUSE (error, HW_ERROR_INVALID_NAME,
-                      "bus \"%s\" has no guard of that name; \"headway info %s\" lists its guards",
-                      bus_name, bus_name);
+                      "no guard of that name is stored for \"%s\"; \"headway info\" lists the "
+                      "guards of a bus, each with its prefix if it has one",
+                      bus_name);
   return find_latest (engine, bus, name, HW_HANDLER_SUSPENDED) == NULL ||
          HW_REFUSE (error, HW_ERROR_BUSY, "the guard %s is running; stop it first", name);
 }
@@ -257,7 +294,7 @@ hw_guards_remove (HwEngine *engine,
   g_autoptr (HwHandler) removed = NULL;
   HwHandler *guard;
 
-  if (!hw_bus_name_check (bus_name, strlen (bus_name), error) ||
+  if (!hw_bus_scope_check (bus_name, error) ||
       !hw_engine_check_right (engine, caller, bus_name, HW_RIGHT_DECIDE, now, error) ||
       !check_removal (engine, bus, bus_name, name, error))
     return FALSE;
@@ -279,6 +316,26 @@ hw_guards_find_bus (HwEngine *engine, const char *name)
   const HwBusEntry *entry = g_hash_table_lookup (engine->entries, name);
 
   return entry != NULL ? entry->bus : NULL;
+}
+
+GPtrArray *
+hw_guards_list_awaiting (HwEngine *engine, const HwCaller *caller)
+{
+  GPtrArray *guards = g_ptr_array_new ();
+
+  for (GTreeNode *at = g_tree_node_first (engine->by_name); at != NULL; at = g_tree_node_next (at))
+    {
+      const HwBusEntry *entry = g_tree_node_value (at);
+      const GPtrArray *handlers = hw_dispatcher_get_handlers (engine->dispatcher, entry->bus);
+
+      if (entry->state == HW_BUS_ENTRY_OPEN || handlers == NULL ||
+          !hw_engine_may_use (engine, caller, entry->bus->log->name))
+        continue;
+      for (guint i = 0; i < handlers->len; i++)
+        if (hw_handler_get_info (handlers->pdata[i]).is_stored)
+          g_ptr_array_add (guards, handlers->pdata[i]);
+    }
+  return guards;
 }
 
 /* Returns: (transfer none): the bus @name, which is only awaited if it does not exist. */

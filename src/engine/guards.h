@@ -8,11 +8,14 @@
 
 G_BEGIN_DECLS
 
+/* Ends the name that headwayd derives for a guard on plain D-Bus that was given none. */
+#define HW_DERIVED_NAME_SUFFIX ".auto"
+
 void hw_guards_init (HwEngine *engine);
 void hw_guards_clear (HwEngine *engine);
 
-/* Whether @caller can register a guard with @options, which have a name. Errors: INVALID_OPTION,
- * QUOTA_EXCEEDED. */
+/* Whether @caller can register a guard with @options, whose name may be empty. Errors:
+ * INVALID_OPTION, QUOTA_EXCEEDED. */
 gboolean hw_guards_check (HwEngine *engine,
                           const HwCaller *caller,
                           HwBus *bus,
@@ -28,6 +31,9 @@ void hw_guards_commit (HwEngine *engine, HwHandler *handler, HwStoreDone done, g
 /* Returns: (transfer none) (nullable): the bus that has the guards of @name, even if it is closed
  * or does not exist yet. */
 HwBus *hw_guards_find_bus (HwEngine *engine, const char *name);
+/* Returns: (transfer container): the guards of prefixes and of buses that do not exist, as far as
+ * @caller may know of them, sorted by bus. */
+GPtrArray *hw_guards_list_awaiting (HwEngine *engine, const HwCaller *caller);
 /* Removes the guard @name, which must not be running. On success, @done is called as for
  * hw_guards_commit(). Errors: INVALID_NAME, NOT_AUTHORIZED, BUSY, UNAVAILABLE. */
 gboolean hw_guards_remove (HwEngine *engine,

@@ -36,6 +36,14 @@ HwBus *hw_engine_await (HwEngine *self,
                         HwRight right,
                         HwInstant now,
                         GError **error);
+/* Likewise the place for the handlers of @prefix, such as `session.*`. One access rule has to give
+ * @right for all those buses. */
+HwBus *hw_engine_await_prefix (HwEngine *self,
+                               const HwCaller *caller,
+                               const char *prefix,
+                               HwRight right,
+                               HwInstant now,
+                               GError **error);
 
 /* @bus: (nullable) (transfer none): NULL with @error. Called exactly once, maybe before
  * hw_engine_create() returns. */

@@ -14,7 +14,7 @@
 /* A list ends at the first of these bounds, which keeps a report under 64 KiB. */
 #define LIST_ROWS          100
 #define LIST_BYTES         (17 * 1024)
-#define HANDLER_NAME_CHARS 80
+#define HANDLER_NAME_CHARS HW_PRINCIPAL_MAX
 #define PATTERNS_BYTES     512
 #define DEPARTED_MAX       5
 
@@ -89,7 +89,9 @@ struct _HwStats
   guint n_backlog;          /* calls; 0: none for this round */
   GString *awaited;         /* owned: the rows of this round */
   GPtrArray *waiters;       /* owned: the first program of each; (nullable), only compared */
-  guint n_unlisted;         /* awaited buses without a row */
+  GPtrArray
+    *handlers; /* owned: HwHandler (owned): those of prefixes and awaited buses in this round */
+  guint n_unlisted; /* awaited buses without a row */
   guint n_unlisted_subscribers;
 };
 
@@ -500,63 +502,100 @@ add_departed (GString *json, const HwTally *tally)
 
 /* --- Handlers ------------------------------------------------------------------------------- */
 
+typedef struct
+{
+  HwHandler *handler; /* borrowed; NULL in the row that sums up unlisted ones */
+  HwHandlerInfo info;
+  const char *trouble; /* static, nullable */
+} HandlerRow;
+
+/* A prefix comes first, because its handler concerns many buses. */
 static int
 compare_handlers (gconstpointer a, gconstpointer b)
 {
-  const HwHandlerInfo *first = a;
-  const HwHandlerInfo *second = b;
+  const HandlerRow *first = a;
+  const HandlerRow *second = b;
+  int prefixes = DESCENDING (hw_bus_is_prefix (first->info.bus->log->name),
+                             hw_bus_is_prefix (second->info.bus->log->name));
 
-  if (first->state != second->state)
-    return DESCENDING (first->state, second->state);
-  if (first->dropped != second->dropped)
-    return DESCENDING (first->dropped, second->dropped);
-  return DESCENDING (first->pending, second->pending);
+  if (prefixes != 0)
+    return prefixes;
+  if (first->info.state != second->info.state)
+    return DESCENDING (first->info.state, second->info.state);
+  if ((first->trouble != NULL) != (second->trouble != NULL))
+    return first->trouble != NULL ? -1 : 1;
+  if (first->info.dropped != second->info.dropped)
+    return DESCENDING (first->info.dropped, second->info.dropped);
+  return DESCENDING (first->info.pending, second->info.pending);
 }
 
 static void
-add_handler (GString *json, const HwHandlerInfo *row, guint n_more)
+add_denials (const HwStats *self, GString *json, const HandlerRow *row)
 {
-  g_autofree char *name =
-    g_utf8_substring (row->name, 0, MIN (g_utf8_strlen (row->name, -1), HANDLER_NAME_CHARS));
-
-  open_row (json, row->program, n_more);
-  add_number (json, "number", row->number);
-  add_text (json, "name", name);
-  add_text (json, "phase", n_more == 0 ? hw_phase_names[row->phase] : "");
-  add_text (json, "state", n_more == 0 ? hw_handler_state_names[row->state] : "");
-  if (row->n_suspended > 0)
-    add_number (json, "suspendedPrincipals", row->n_suspended);
-  add_number (json, "queued", row->pending);
-  add_number (json, "missed", row->dropped);
+  add_boolean (json, "guard", row->info.is_guard);
+  add_boolean (json, "stored", row->info.is_stored);
+  add_patterns (json, row->info.patterns);
+  if (row->trouble != NULL)
+    add_text (json, "trouble", row->trouble);
+  g_string_append (json, "\"denied\":{");
+  for (guint i = 0; i < HW_N_DENIALS; i++)
+    add_number (json, hw_denial_cause_names[i],
+                hw_handler_count_recent_denials (row->handler, i, self->now));
   close_with (json, "},");
 }
 
 static void
-add_handlers (const HwStats *self, GString *json, HwBus *bus, Sums *sums)
+add_handler (const HwStats *self, GString *json, const HandlerRow *row, guint n_more)
 {
-  const GPtrArray *handlers = hw_dispatcher_get_handlers (self->dispatcher, bus);
-  g_autoptr (GArray) rows = g_array_new (FALSE, FALSE, sizeof (HwHandlerInfo));
-  HwHandlerInfo rest = { .name = "" };
+  const HwHandlerInfo *info = &row->info;
+  g_autofree char *name =
+    g_utf8_substring (info->name, 0, MIN (g_utf8_strlen (info->name, -1), HANDLER_NAME_CHARS));
+
+  open_row (json, info->program, n_more);
+  add_number (json, "number", info->number);
+  add_text (json, "name", name);
+  add_text (json, "phase", n_more == 0 ? hw_phase_names[info->phase] : "");
+  add_text (json, "state", n_more == 0 ? hw_handler_state_names[info->state] : "");
+  if (n_more == 0)
+    add_text (json, "bus", info->bus->log->name);
+  if (n_more == 0 && info->phase == HW_PHASE_PRE)
+    add_denials (self, json, row);
+  if (info->n_suspended > 0)
+    add_number (json, "suspendedPrincipals", info->n_suspended);
+  add_number (json, "queued", info->pending);
+  add_number (json, "missed", info->dropped);
+  close_with (json, "},");
+}
+
+/* @handlers: (nullable). */
+static void
+add_handlers (const HwStats *self, GString *json, const GPtrArray *handlers, Sums *sums)
+{
+  g_autoptr (GArray) rows = g_array_new (FALSE, FALSE, sizeof (HandlerRow));
+  HandlerRow rest = { .info.name = "" };
   gsize length_max = open_list (json, "handlers");
   guint n = 0;
 
   for (guint i = 0; handlers != NULL && i < handlers->len; i++)
     {
-      HwHandlerInfo info = hw_handler_get_info (g_ptr_array_index (handlers, i));
+      HwHandler *handler = g_ptr_array_index (handlers, i);
+      HandlerRow row = { .handler = handler,
+                         .info = hw_handler_get_info (handler),
+                         .trouble = hw_handler_get_trouble (handler, self->now) };
 
-      sums->lost += info.dropped;
-      g_array_append_val (rows, info);
+      sums->lost += row.info.dropped;
+      g_array_append_val (rows, row);
     }
   g_array_sort (rows, compare_handlers);
   for (; n < MIN (rows->len, LIST_ROWS) && json->len < length_max; n++)
-    add_handler (json, &g_array_index (rows, HwHandlerInfo, n), 0);
+    add_handler (self, json, &g_array_index (rows, HandlerRow, n), 0);
   for (guint i = n; i < rows->len; i++)
     {
-      rest.pending += g_array_index (rows, HwHandlerInfo, i).pending;
-      rest.dropped += g_array_index (rows, HwHandlerInfo, i).dropped;
+      rest.info.pending += g_array_index (rows, HandlerRow, i).info.pending;
+      rest.info.dropped += g_array_index (rows, HandlerRow, i).info.dropped;
     }
   if (n < rows->len)
-    add_handler (json, &rest, rows->len - n);
+    add_handler (self, json, &rest, rows->len - n);
   close_with (json, "],");
 }
 
@@ -584,7 +623,9 @@ hw_stats_note_awaited (HwStats *self, HwBus *bus)
   const HwPrincipal *first = NULL;
   guint n_listed = 0;
 
-  if (bus == self->bus || (bus->n_subscribers == 0 && n_handlers == 0))
+  for (guint i = 0; i < n_handlers && !hw_token_is_like_one (name); i++)
+    g_ptr_array_add (self->handlers, g_object_ref (handlers->pdata[i]));
+  if (bus == self->bus || (bus->n_subscribers == 0 && n_handlers == 0) || hw_bus_is_prefix (name))
     return;
   if (bus->subscriptions->len > 0)
     first = ((HwSubscription *) bus->subscriptions->pdata[0])->program;
@@ -762,7 +803,7 @@ hw_stats_report (HwStats *self, HwBus *bus, HwTally *tally, guint n_waiting, gui
   add_publishers (self, json, tally);
   add_readers (self, json, bus, &sums);
   add_departed (json, tally);
-  add_handlers (self, json, bus, &sums);
+  add_handlers (self, json, hw_dispatcher_get_handlers (self->dispatcher, bus), &sums);
   if (groups != NULL)
     add_jobs (self, json, bus, groups);
   if (n_waiting + n_refused > 0)
@@ -816,6 +857,9 @@ hw_stats_end_round (HwStats *self)
     publish (self, at->data, "null");
   g_clear_pointer (&self->stale_topics, g_hash_table_unref);
   add_number (json, "buses", g_hash_table_size (self->topics));
+  if (self->handlers->len > 0)
+    add_handlers (self, json, self->handlers, &self->totals);
+  g_ptr_array_set_size (self->handlers, 0);
   add_sums (self, json, &self->totals);
   for (guint kind = 0; kind < HW_N_MEMORY_KINDS; kind++)
     memory_bytes +=
@@ -839,6 +883,7 @@ hw_stats_new (HwBus *bus, HwDispatcher *dispatcher, HwInstant now)
   self->dispatcher = dispatcher;
   self->awaited = g_string_new (NULL);
   self->waiters = g_ptr_array_new ();
+  self->handlers = g_ptr_array_new_with_free_func (g_object_unref);
   self->now = now;
   self->topics = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, NULL);
   return self;
@@ -851,6 +896,7 @@ hw_stats_free (HwStats *self)
   g_hash_table_unref (self->topics);
   g_string_free (self->awaited, TRUE);
   g_ptr_array_unref (self->waiters);
+  g_ptr_array_unref (self->handlers);
   g_clear_pointer (&self->flooder, hw_principal_unref);
   g_free (self);
 }

@@ -154,8 +154,10 @@ hw_failure_is_transient (const GError *error)
 }
 
 gboolean
-hw_failure_is_bus_full (const GError *error)
+hw_failure_pauses_stream (const GError *error)
 {
+  if (hw_failure_is (error, HEADWAY_ERROR_UNAVAILABLE))
+    return g_str_has_suffix (error->message, ": " HW_REASON_HANDLER_GONE);
   return hw_failure_is (error, HEADWAY_ERROR_QUOTA_EXCEEDED) && hw_failure_of (error)->retry_ms > 0;
 }
 

@@ -41,8 +41,8 @@ gboolean hw_failure_is_over_dbus_limit (const GError *error);
 /* Whether headwayd is away, stops or is out of reach, so that the same request may succeed later.
  */
 gboolean hw_failure_is_transient (const GError *error);
-/* Whether a queue or headwayd is full, which holds a publisher back for a while. */
-gboolean hw_failure_is_bus_full (const GError *error);
+/* Whether the bus is full, or its guard is not running. A publisher then waits without a limit. */
+gboolean hw_failure_pauses_stream (const GError *error);
 
 /* @error: (nullable). */
 static inline gboolean

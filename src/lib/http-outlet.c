@@ -94,7 +94,7 @@ on_answered (HwCall *call, gpointer user_data)
                           NULL);
       self->limit = MIN (2 * self->limit, BATCH_EVENTS_MAX);
     }
-  else if (hw_failure_is_bus_full (call->error))
+  else if (hw_failure_pauses_stream (call->error))
     wait_for_room (self, call->error);
   else if (!is_about_one_event (call->error) || (n_sent == 1 && outlet->stop_on_error))
     {

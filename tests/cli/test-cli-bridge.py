@@ -137,7 +137,9 @@ class Messages(Case):
         bridge = self.start("bridge", "b", NAME)
         self.wait_value("S.one.Thing")
         hold = "sh", "-c", "echo held >&2; exec sleep 600"
-        handler = self.start("handle", "b", "--phase=pre", "--timeout=1m", "--", *hold)
+        handler = self.start(
+            "handle", "b", "--phase=pre", "--name=guard", "--timeout=1m", "--", *hold
+        )
         handler.wait_error("registered on bus")
         service.emit("/one", "org.example.Thing", "Rang")
         handler.wait_error("held")

@@ -32,7 +32,8 @@ class GuardCase(Case):
         self.hold = pathlib.Path(self.folder, "hold")
 
     def handle(self, options, *command):
-        program = self.start(*GUARD, *options.split(), "--", *command)
+        name = [] if "--name" in options else ["--name=guard"]
+        program = self.start(*GUARD, *name, *options.split(), "--", *command)
         program.wait_error("registered")
         return program
 
@@ -61,7 +62,9 @@ class GuardCase(Case):
         return error
 
     def assert_gone(self):
-        self.assertIn("handler_gone", self.deny())
+        error = self.run_headway("pub", "b", "t.a", "1", status=1)[1]
+        self.assertRegex(error, "Unavailable: .*handler_gone")
+        return error
 
     def assert_unguarded(self):
         self.run_headway("pub", "b", "t.bad", "1")
@@ -111,6 +114,11 @@ class Verdicts(GuardCase):
             output.write_text(text)
             self.run_headway("pub", "b", "t.a", "1")
         self.assertEqual(self.logged(), [("t.a", 1)] * 4)
+
+    def test_with_rewrite_a_pipeline_that_prints_nothing_is_an_error(self):
+        guard = self.handle("--rewrite --timeout=1m", "sh", "-c", "no-such-tool | cat; echo")
+        self.assertIn("gave no verdict", self.deny())
+        guard.wait_error("has printed nothing")
 
     def test_with_rewrite_even_true_is_the_new_data(self):
         self.handle("--rewrite --timeout=1m", "echo", "true")
@@ -220,8 +228,8 @@ class Restarts(GuardCase):
     def test_it_is_gone_after_its_exit_and_after_its_timeout_at_each_start(self):
         self.stop(self.guard(BRIEF))
         self.assert_gone()
-        self.assertIn(", guard: gone, its events are denied", self.run_headway("info", "b")[0])
-        self.wait(lambda: "gone, its events are denied" in self.run_headway("top", "--once")[0])
+        self.assertIn(", guard: gone, its events are refused", self.run_headway("info", "b")[0])
+        self.wait(lambda: "gone, its events are refused" in self.run_headway("top", "--once")[0])
         for number in signal.SIGTERM, signal.SIGKILL:
             self.restart_daemon(number)
             self.assert_gone()
@@ -260,21 +268,38 @@ class Restarts(GuardCase):
         self.stop(guard)
         self.assert_gone()
 
-    def test_another_command_does_not_stand_in_for_a_guard_without_a_name(self):
-        self.stop(self.handle("--timeout=1ms", "false"))
-        self.handle("", "true")
-        self.assertRegex(self.deny(), "the guard false-[0-9a-f]+.auto is not running")
+    def test_without_a_terminal_it_needs_a_name(self):
+        for options in (), ("--name=",):
+            error = self.run_headway(*GUARD, *options, "--", "true", status=1)[1]
+            self.assertRegex(error, "a guard needs a name; set it with --name")
+            self.assertNotIn(".auto", error)
+        self.assertEqual(self.handlers(), [])
 
-    def test_the_same_words_may_be_another_guard(self):
-        words = "handle", "b", "t.*", "--phase=pre", "--timeout=1ms", "--", "true"
-        first = self.start(*words)
-        first.wait_error("registered")
-        self.assertIn("give each a name", self.run_headway(*words, status=1)[1])
-        self.stop(first)
-        self.addCleanup(os.chdir, os.getcwd())
-        os.chdir(self.folder)
-        self.start(*words).wait_error("registered")
-        self.assertEqual(len(set(self.handlers("name"))), 2)
+    def test_it_can_take_the_derived_name_of_its_predecessor(self):
+        self.stop(self.handle("--name=jq-3f2a9c01.auto --timeout=1ms", "false"))
+        self.stop(self.guard("--name=other"))
+        error = self.run_headway(*GUARD, "--", "true", status=1)[1]
+        self.assertRegex(error, r"use its name: jq-3f2a9c01\.auto\n")
+        self.guard("--name=jq-3f2a9c01.auto")
+        self.assertEqual(self.handlers(), ["expected", "ready"])
+
+    def test_streams_outwait_a_slow_restart(self):
+        self.stop(self.guard(BRIEF))
+        self.assert_gone()
+        ways = [], [f"--http={self.unix_url}"]
+        streams = []
+        for number, way in enumerate(ways):
+            command = " ".join(self.command(*way, "pub", "b", f"t.s{number}", "--lines"))
+            script = f"seq 200 | {command}"
+            streams.append(Program(["sh", "-c", script], self.env))
+        self.programs += streams
+        for stream in streams:
+            stream.wait_error("guard guard is not running")
+        self.assertEqual(self.logged(), [])
+        self.handle("--timeout=1m", "true")
+        self.assertEqual([each.wait_exit() for each in streams], [0, 0])
+        for topic in "t.s0", "t.s1":
+            self.assertEqual([int(data) for _, data in self.logged(topic)], list(range(1, 201)))
 
 
 class Stored(GuardCase):
@@ -319,10 +344,9 @@ class Stored(GuardCase):
 
 class Removal(GuardCase):
     def test_the_command_in_the_error_of_a_publisher_removes_the_guard(self):
-        for options in BRIEF, "--timeout=1ms":
-            self.stop(self.guard(options))
-            self.run_printed(re.search(r'remove it with "(.*)": handler_gone', self.deny())[1])
-            self.assert_unguarded()
+        self.stop(self.guard(BRIEF))
+        self.run_printed(re.search(r'remove it with "(.*)": handler_gone', self.assert_gone())[1])
+        self.assert_unguarded()
 
     def test_the_command_that_the_guard_prints_removes_it(self):
         for options in f"--bus-address={self.bus.address}", "":
@@ -344,8 +368,8 @@ class Removal(GuardCase):
         self.guard()
         for bus, name, words in (
             ("b", "guard", "stop it first"),
-            ("b", "other", "has no guard"),
-            ("missing", "guard", "has no guard"),
+            ("b", "other", "no guard of that name"),
+            ("missing", "guard", "no guard of that name"),
         ):
             self.assertIn(words, self.run_headway("handle", bus, f"--remove={name}", status=1)[1])
         self.deny("t.bad")
@@ -397,60 +421,108 @@ class SystemInstance(GuardCase):
             if source == "close":
                 text = self.run_headway("close", "b")[1]
             else:
-                text = self.deny() if source == "publisher" else guard.err[-1]
+                text = self.assert_gone() if source == "publisher" else guard.err[-1]
             self.run_printed(re.search(r"headway --system handle b --remove=\w+", text)[0])
             self.assertEqual(self.handlers(), [])
 
 
 class Terminal(GuardCase):
     def start_in_terminal(self, *options):
-        """Returns the guard, and a function that types Ctrl-C."""
+        """Returns the process, what it has said until it was registered, and the terminal."""
         master, slave = pty.openpty()
-        self.addCleanup(os.close, master)
-        guard = Program(
-            self.command(*GUARD, "--timeout=1ms", *options, "--", "false"),
-            self.env,
+        terminal = self.enterContext(open(master, "r+b", buffering=0))
+        guard = subprocess.Popen(
+            self.command(*GUARD, *options, "--", "false"),
+            env=self.env,
             stdin=slave,
+            stderr=slave,
             start_new_session=True,
             preexec_fn=lambda: fcntl.ioctl(0, termios.TIOCSCTTY, 0),
         )
-        self.programs.append(guard)
+        self.addCleanup(self.enterContext(guard).kill)
         os.close(slave)
-        guard.wait_error("registered")
-        return guard, lambda: os.write(master, b"\x03")
+        self.assertIn(b"registered", terminal.readline())
+        return guard, terminal
 
-    def assert_kept(self, guard):
-        self.assertEqual(guard.wait_exit(), 0)
-        self.assertIn("--remove=", guard.err[-1])
-        self.assert_gone()
+    def test_a_guard_without_a_name_ends_with_the_command(self):
+        for end in (
+            lambda guard, terminal: terminal.write(b"\x03"),
+            lambda guard, terminal: terminal.close(),
+            lambda guard, terminal: guard.terminate(),
+            lambda guard, terminal: guard.kill(),
+        ):
+            guard, terminal = self.start_in_terminal()
+            self.assertIn(b"is not stored", terminal.readline())
+            self.assertIn("the command denied it", self.deny())
+            self.assertIn(", temporary guard", self.run_headway("info", "b")[0])
+            end(guard, terminal)
+            guard.wait()
+            self.wait(lambda: self.handlers() == [])
+            self.run_headway("pub", "b", "t.a", "1")
 
-    def test_ctrl_c_removes_a_guard_without_a_name(self):
-        guard, type_ctrl_c = self.start_in_terminal()
-        type_ctrl_c()
-        self.assertEqual(guard.wait_exit(), 0)
-        self.assertIn("removed the guard", guard.err[-1])
-        self.assert_unguarded()
+    def test_a_guard_without_a_name_is_not_stored(self):
+        guard, _terminal = self.start_in_terminal()
+        guard.send_signal(signal.SIGSTOP)
+        self.restart_daemon(signal.SIGKILL)
+        self.assertEqual(self.handlers(), [])
+        guard.send_signal(signal.SIGCONT)
+        self.wait(lambda: self.handlers() == ["ready"])
+        self.deny()
 
     def test_ctrl_c_keeps_a_guard_with_a_name(self):
-        guard, type_ctrl_c = self.start_in_terminal("--name=guard")
-        type_ctrl_c()
-        self.assert_kept(guard)
-
-    def test_a_signal_from_a_process_keeps_it(self):
-        for number in signal.SIGINT, signal.SIGTERM:
-            guard, _ = self.start_in_terminal()
-            guard.process.send_signal(number)
-            self.assert_kept(guard)
-
-    def test_ctrl_c_fails_if_it_cannot_remove_the_guard(self):
-        guard, type_ctrl_c = self.start_in_terminal()
-        self.stop_daemon()
-        guard.wait_error("waiting to reconnect")
-        type_ctrl_c()
-        self.assertEqual(guard.wait_exit(), 1)
-        guard.wait_error("the guard was not removed")
-        self.start_daemon()
+        guard, terminal = self.start_in_terminal(*BRIEF.split())
+        terminal.write(b"\x03")
+        self.assertEqual(guard.wait(), 0)
+        self.assertIn(b"--remove=guard", terminal.readline())
         self.assert_gone()
+
+
+class Prefixes(GuardCase):
+    def handle_prefix(self, *arguments):
+        program = self.start("handle", "s.*", *arguments)
+        program.wait_error("registered")
+        return program
+
+    def test_a_command_gets_the_events_of_each_bus_with_its_name(self):
+        observer = self.handle_prefix("t.*", "--", "sh", "-c", "echo $HEADWAY_BUS")
+        for count, bus in enumerate(("s.1", "s.2"), 1):
+            self.run_headway("pub", "b", "t.a", "1")
+            self.run_headway("pub", bus, "t.a", "1")
+            observer.wait_lines(count)
+            self.run_headway("close", bus)
+        self.assertEqual(observer.out, ["s.1", "s.2"])
+        self.restart_daemon(signal.SIGKILL)
+        observer.wait_error("were not handled")
+
+    def test_eight_commands_run_at_a_time(self):
+        script = 'touch "$0/$HEADWAY_BUS"; while [ -e "$0/hold" ]; do sleep 0.02; done'
+        self.hold.touch()
+        options = "--phase=pre", "--name=g", "--timeout=1m"
+        self.handle_prefix(*options, "--", "sh", "-c", script, self.folder)
+        publishers = [self.start("pub", f"s.{number}", "t.a", "1") for number in range(9)]
+        self.wait_for_publishes(9)
+        self.wait(lambda: len(list(pathlib.Path(self.folder).glob("s.*"))) == 8)
+        self.assertIn("headway_handler_calls 8\n", self.run_headway("metrics")[0])
+        self.hold.unlink()
+        self.assertEqual([each.wait_exit() for each in publishers], [0] * 9)
+
+    def test_each_printed_command_removes_its_guard(self):
+        for source in "guard", "publisher", "buses":
+            guard = self.handle_prefix("--phase=pre", *BRIEF.split(), "--", "true")
+            self.assertEqual(self.run_headway("buses")[1], "")
+            self.stop(guard)
+            refusal = self.run_headway("pub", "s.1", "t", "1", status=1)[1]
+            for name in "s.1", "s.*":
+                self.assertRegex(
+                    self.run_headway("info", name)[0], r"guard: gone.*\n  buses +s\.\*"
+                )
+            self.wait(lambda: "s.*" in self.run_headway("top", "--once")[0])
+            self.assertEqual(self.run_headway("close", "s.1")[1], "")
+            texts = {"guard": guard.err[-1], "publisher": refusal}
+            text = texts.get(source) or self.run_headway("buses")[1]
+            self.run_printed(re.search(r"headway .*handle '\S+' --remove=\w+", text)[0])
+            self.run_headway("info", "s.*", status=1)
+            self.run_headway("pub", "s.1", "t", "1")
 
 
 class Info(GuardCase):
@@ -467,10 +539,10 @@ class Info(GuardCase):
         guard.kill()
         self.wait(lambda: self.handlers() == ["gone"])
         for _ in range(2):
-            self.deny()
+            self.assert_gone()
         self.assertRegex(
             self.run_headway("info", "b")[0],
-            r"\nhandler +guard of prog:\S+, phase pre, guard: gone, its events are denied\n"
+            r"\nhandler +guard of prog:\S+, phase pre, guard: gone, its events are refused\n"
             r"  topics +t\.\*\n"
             r"  denied +4 by verdict, 3 by error, 1 by timeout, 2 by absence\n",
         )
@@ -497,6 +569,16 @@ class Info(GuardCase):
         self.assertIn("NoSuchBus", err)
         info = json.loads(self.run_headway("info", "b", "--json", status=1)[0])
         self.assertEqual((info["name"], info["handlers"][0]["guard"]), ("b", True))
+
+    def test_the_list_of_buses_names_a_missing_one_with_a_guard(self):
+        self.stop(self.guard())
+        self.assertEqual(self.run_headway("buses")[1], "")
+        self.run_headway("close", "b")
+        out, err = self.run_headway("buses", "--json")
+        self.assertEqual(json.loads(out), [])
+        self.assertIn('bus "b" does not exist, but has the guard guard', err)
+        self.run_printed(err.partition("run: ")[2])
+        self.assertEqual(self.run_headway("buses")[1], "")
 
     def test_a_missing_bus_without_handlers_prints_only_the_error(self):
         self.start("sub", "awaited").wait_error("does not exist")

@@ -224,7 +224,9 @@ class IgnoredSigchld(PipelineCase):
 
     def test_handle_denies_the_event(self):
         self.headway("create", "b")
-        handler = self.start_ignoring("handle", "b", "--phase=pre", "--timeout=15s", "--", "false")
+        handler = self.start_ignoring(
+            "handle", "b", "--phase=pre", "--name=guard", "--timeout=15s", "--", "false"
+        )
         handler.wait_error("registered on bus")
         self.headway("pub", "b", "t", "1", status=1)
         self.assertIn("Denied", self.errors)

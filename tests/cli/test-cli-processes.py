@@ -323,7 +323,9 @@ class Death(ProcessCase):
         self.wait(lambda: pathlib.Path(self.folder, "log").read_text() == "first\nsecond\n")
 
     def test_the_background_program_of_a_handler_can_write_to_both_streams(self):
-        handler = self.handle(f"({UNTIL_GO}; echo first; echo second >&2) &", "--phase=pre")
+        handler = self.handle(
+            f"({UNTIL_GO}; echo first; echo second >&2) &", "--phase=pre", "--name=guard"
+        )
         self.let_go()
         handler.wait_error("second")
 

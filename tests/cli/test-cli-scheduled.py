@@ -208,6 +208,7 @@ class Refused(Case):
                 "handle",
                 "b",
                 "--phase=pre",
+                "--name=guard",
                 "--",
                 "sh",
                 "-c",

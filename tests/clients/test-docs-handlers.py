@@ -144,7 +144,7 @@ class Handlers(harness.Case):
     def test_every_program_is_run(self):
         """The programs of the host run in test-docs-host.py."""
         self.assertEqual([word for word, *_ in PROGRAM.findall(read_page())], ['shell-guard', 'remove-guard', 'shell-rewrite', 'shell-post'])
-        self.assertEqual(read_page().count('\n```') // 2, 5 + len(blocks('docs/handlers.md', 'A host for plug-ins')))
+        self.assertEqual(read_page().count('\n```') // 2, 5 + len(blocks('docs/handlers.md', 'A host with a bus for each session')))
 
 
 if __name__ == '__main__':

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The host for plug-ins of docs/handlers.md, run as it stands there."""
+"""The host with a bus for each session of docs/handlers.md, run as it stands there."""
 import json
 import pathlib
 import signal
@@ -9,179 +9,157 @@ import sys
 import harness
 from shell_case import ShellCase, blocks
 from support import IS_LONG, long
+from support.dbus_client import GLib
 
-SETUP, POLICY, AUDIT, CALLS = blocks("docs/handlers.md", "A host for plug-ins")
-# A job that was running when headwayd crashed is delivered again after its lease.
-LEASE_SECONDS = 60
+GUARD, CHECK, AGENT, READER = blocks("docs/handlers.md", "A host with a bus for each session")
+SESSIONS = 2000 if IS_LONG else 100
 
-# Publishes calls until the file "stop" exists, and prints the outcome of each. Its arguments are
-# the prefix of the ids, the pause after a call in seconds, and the tools that it asks for in turn.
-AGENT = """
-import gi, itertools, json, os, sys, time
-gi.require_version('Headway', '1')
-from gi.repository import Headway
+# Agents on plain D-Bus, which all have one principal. Each of the sessions from the first argument up
+# to the second has as many calls under way as the third says. It asks for an allowed and a forbidden
+# tool in turn, until the file "stop" exists and each was decided once. Prints each outcome.
+AGENTS = """
+import itertools, json, os, sys
+from gi.repository import Gio, GLib
 
-client = Headway.Client(retry_ms=60000)
-for number, tool in enumerate(itertools.cycle(sys.argv[3:])):
-    if os.path.exists('stop'):
-        break
-    call, error = {'id': f'{sys.argv[1]}-{number}', 'tool': tool}, None
+NAME = 'org.headway.Headway1'
+first, last, width = map(int, sys.argv[1:])
+connection, numbers, running = Gio.bus_get_sync(Gio.BusType.SESSION), itertools.count(), 0
+sessions = itertools.cycle(range(first, last))
+calls = ((f'session.{session}', tool) for session in sessions for tool in ('search', 'shell'))
+
+def send(bus, call):
+    arguments = GLib.Variant('(sss)', (bus, 'tool.call', json.dumps(call)))
+    connection.call(NAME, '/org/headway/Headway1', NAME + '.Manager', 'Publish', arguments, None,
+                    0, 120000, None, on_answer, (bus, call))
+
+def on_answer(_, result, sent):
+    global running
+    error = None
     try:
-        client.publish('tools', 'tool.call', call)
-    except Headway.Error as failure:
+        connection.call_finish(result)
+    except GLib.Error as failure:
         error = failure.message
-    print(json.dumps({**call, 'error': error}), flush=True)
-    time.sleep(float(sys.argv[2]))
+    if error is not None and 'Error.Denied' not in error:
+        GLib.timeout_add(100, send, *sent)
+        return
+    print(json.dumps({'bus': sent[0], **sent[1], 'error': error}), flush=True)
+    running -= 1
+    start_next()
+
+def start_next():
+    global running
+    number = next(numbers)
+    if number < 2 * (last - first) or not os.path.exists('stop'):
+        bus, tool = next(calls)
+        running += 1
+        send(bus, {'id': number, 'tool': tool})
+
+for _ in range(width):
+    start_next()
+while running:
+    GLib.MainContext.default().iteration(True)
 """
 
 
 class Host(ShellCase):
     def setUp(self):
         super().setUp()
-        self.run_shell(SETUP)
-        self.agents = []
+        self.script("check", CHECK)
 
-    def start_python(self, text, *arguments, **variables):
-        command = sys.executable, "-c", text, *arguments
-        return harness.Program(self, command, dict(self.environment, **variables), self.folder)
+    def start_guard(self, text=GUARD):
+        guard = self.start(text)
+        guard.wait_error("registered")
+        return guard
 
-    def start_policy(self, text=POLICY):
-        program = self.start_python(text)
-        harness.wait_for(lambda: self.guard().get("state") == "ready", "the guard")
-        return program
+    def follow(self, count):
+        reader = self.start(READER)
+        events = []
 
-    def start_agent(self, name, pause, *tools):
-        prefix = f"{name}{len(self.agents)}"
-        self.agents.append(self.start_python(AGENT, prefix, pause, *tools, HEADWAY_PROGRAM=name))
-        return self.agents[-1]
+        def has_all():
+            lines = [line for line in reader.out if line.startswith("data:")]
+            events[:] = [each for line in lines if "topic" in (each := json.loads(line[5:]))]
+            return len(events) >= count
 
-    def guard(self):
-        return next(iter(json.loads(self.run_shell("headway info tools --json"))["handlers"]), {})
-
-    def call(self, agent, **call):
-        """Returns the error message, which is empty if the call was published."""
-        return self.run_shell(
-            f"HEADWAY_PROGRAM={agent} headway pub tools tool.call '{json.dumps(call)}' "
-            "2>&1 >id || true"
-        )
-
-    def published(self):
-        lines = self.run_shell("headway log tools --data").splitlines()
-        return [json.loads(line) for line in lines]
-
-    def audited(self):
-        path = pathlib.Path(self.folder, "audit.jsonl")
-        lines = path.read_text().split("\n")[:-1] if path.exists() else []
-        return [json.loads(line) for line in lines]
+        reader.wait(has_all, "the events")
+        return [(event["topic"], event["data"].get("id")) for event in events]
 
     def test_the_calls_of_the_page(self):
-        self.start_policy()
-        agent = self.start(CALLS)
+        self.start_guard()
+        agent = self.start(AGENT)
         self.assertEqual(agent.wait_exit(), 1)
-        self.assertIn(CALLS.partition("# ")[2].strip(), agent.err[0])
-        self.assertEqual([call["id"] for call in self.published()], [1])
-        self.start(AUDIT)
-        harness.wait_for(lambda: len(self.audited()) == 2, "both verdicts")
-        self.assertEqual(
-            [(each["agent"], each["call"]["id"], each["allowed"]) for each in self.audited()],
-            [("prog:coder", 1, True), ("prog:coder", 2, False)],
-        )
+        self.assertIn(AGENT.partition("# ")[2].strip(), agent.err[0])
+        self.assertEqual(self.follow(2), [("update", None), ("tool.call", 1)])
+        self.run_shell("headway close session.17")
+        self.assertEqual(self.start(AGENT.replace("session.17", "session.18")).wait_exit(), 1)
 
-    def test_a_malformed_call_is_denied_and_recorded(self):
-        self.start_policy()
-        calls = ["search", ["search"], None, {}, {"tool": ["search"]}]
-        for call in calls:
-            self.assertRaises(harness.Refused, self.server.publish, "tools", "tool.call", call)
-        self.start(AUDIT)
-        harness.wait_for(lambda: len(self.audited()) == len(calls), "the verdicts")
-        self.assertEqual([each["call"] for each in self.audited()], calls)
+    def test_only_a_trusted_session_may_use_other_tools(self):
+        pathlib.Path(self.folder, "trusted").write_text("session.17\n")
+        self.start_guard()
+        self.run_shell(AGENT)
+        self.assertEqual(self.follow(3)[-1], ("tool.call", 2))
+        self.assertEqual(self.start(AGENT.replace("session.17", "session.1")).wait_exit(), 1)
 
-    def test_a_flood_that_fills_the_queue_of_verdicts_is_denied_alone(self):
-        self.run_shell("headway set verdicts --keep-bytes=1MiB")
-        self.start_policy()
-        errors = [self.call("flood", id=n, tool="search", query="x" * 100000) for n in range(7)]
-        self.assertEqual(errors[0], "")
-        self.assertIn("gave no verdict", errors[-1])
-        self.assertEqual(self.call("quiet", id=7, tool="search", query="x" * 100000), "")
-        verdicts = self.run_shell("headway log verdicts --data").splitlines()
-        self.assertEqual([json.loads(line)["call"] for line in verdicts], self.published())
+    def test_a_malformed_call_is_denied(self):
+        self.start_guard()
+        self.server.bus("session.1")
+        for call in "search", ["search"], None, {}, {"tool": ["search"]}:
+            self.assertRaises(harness.Refused, self.server.publish, "session.1", "tool.call", call)
 
-    def test_a_verdict_reaches_the_audit_after_the_queue_was_closed(self):
-        self.start_policy()
-        self.run_shell("headway close verdicts")
-        self.assertEqual(self.call("coder", id=1, tool="search"), "")
-        queue = json.loads(self.run_shell("headway info verdicts --json"))
-        self.assertEqual((queue["storage"], queue["whenFull"]), ("durable", "refuse"))
-        self.start(AUDIT)
-        harness.wait_for(self.audited, "the verdict")
-        self.assertEqual([each["call"] for each in self.audited()], self.published())
-
-    def test_the_guard_exits_with_the_error_that_ends_it(self):
-        other = self.start("exec headway handle tools other --phase=pre --name=policy -- true")
-        other.wait_error("registered")
-        policy = self.start_python(POLICY)
-        self.assertEqual(policy.wait_exit(), 1)
-        self.assertIn("other patterns", policy.err[-1])
-
-    def wait_for_progress(self, agents):
-        for agent, count in [(agent, len(agent.out) + 3) for agent in agents]:
-            agent.wait_lines(count)
+    def start_agents(self, *numbers):
+        command = sys.executable, "-c", AGENTS, *map(str, numbers)
+        return harness.Program(self, command, self.environment, self.folder)
 
     @long(also_small=True)
-    def test_every_part_is_killed_beside_a_flood(self):
-        # A busy machine must be able to start Python within the guard's timeout.
-        policy = POLICY.replace("name='policy'", "name='policy', timeout_ms=60000")
-        self.assertNotEqual(policy, POLICY)
-        starters = {
-            "policy": lambda: self.start_policy(policy),
-            "audit": lambda: self.start(AUDIT),
-            "flood": lambda: self.start_agent("flood", "0", "shell", "search"),
-        }
-        parts = {name: start() for name, start in starters.items()}
-        quiet = self.start_agent("quiet", "0.02", "read_file")
-        floods = [starters["flood"]() for _ in range(3 if IS_LONG else 0)]
-        for number in (signal.SIGKILL, signal.SIGTERM) * (10 if IS_LONG else 1):
-            for name in parts if IS_LONG or number == signal.SIGKILL else ():
-                self.wait_for_progress([quiet, parts["flood"], *floods])
-                parts[name].process.send_signal(number)
-                parts[name].process.wait()
-                parts[name] = starters[name]()
-            self.wait_for_progress([quiet, parts["flood"], *floods])
+    def test_the_guard_and_headwayd_are_killed_beside_a_flood(self):
+        # A crash erases a bus in memory, and with it any call that had passed unchecked.
+        for session in range(SESSIONS + 1):
+            self.server.bus(f"session.{session}", storage=GLib.Variant("s", "durable"))
+        # A busy machine must be able to start the commands in time. jq takes 30 ms to start.
+        command = GUARD.replace("--name=policy", "--name=policy --timeout=1m")
+        self.script(
+            "check",
+            'read -r event; case $event in *search*) exit 0; esac; echo "not allowed" >&2; exit 1',
+        )
+        guard = self.start_guard(command)
+        quiet, flood = self.start_agents(1, SESSIONS + 1, 16), self.start_agents(0, 1, 60)
+
+        def wait_for_progress():
+            for agents, count in [(each, len(each.out) + 40) for each in (quiet, flood)]:
+                agents.wait_lines(count)
+
+        for number in (signal.SIGKILL, signal.SIGTERM) * (5 if IS_LONG else 1):
+            wait_for_progress()
+            guard.process.send_signal(number)
+            guard.process.wait()
+            guard = self.start_guard(command)
+            wait_for_progress()
             self.server.restart(number)
-        self.wait_for_progress([quiet, parts["flood"], *floods])
+        wait_for_progress()
         pathlib.Path(self.folder, "stop").touch()
-        for agent in quiet, parts["flood"], *floods:
-            self.assertEqual(agent.wait_exit(), 0, agent.err)
-        self.judge(quiet)
+        for count in range(200, 2 * SESSIONS + 1, 200):
+            quiet.wait_lines(count)
+        self.assertEqual([each.wait_exit() for each in (quiet, flood)], [0, 0])
+        self.judge([json.loads(line) for line in quiet.out + flood.out])
 
-    def wait_for_verdicts(self, ids, allowed):
-        """The deadline applies to each step, because the backlog grows with the flood."""
+    def read_calls(self, bus):
+        calls, after = [], 0
+        while events := self.server.http("GET", f"/bus/{bus}/log?after={after}").json()["events"]:
+            calls += [(bus, event["data"]["id"], event["data"]["tool"]) for event in events]
+            after = events[-1]["id"]
+        return calls
 
-        def count_missing():
-            audited = {each["call"]["id"] for each in self.audited() if each["allowed"] == allowed}
-            return len(ids - audited)
-
-        while (missing := count_missing()) > 0:
-            harness.wait_for(
-                lambda: count_missing() < missing,
-                f"{missing} verdicts",
-                patience=LEASE_SECONDS + harness.PATIENCE,
-            )
-
-    def judge(self, quiet):
-        published = self.published()
-        ids = {call["id"] for call in published}
-        outcomes = [json.loads(line) for agent in self.agents for line in agent.out]
-        denied = {each["id"] for each in outcomes if "not allowed" in (each["error"] or "")}
-        print(f"# {len(published)} calls published, {len(denied)} denied")
-
-        self.assertEqual({call["tool"] for call in published}, {"search", "read_file"})
-        self.assertEqual(len(ids), len(published))
-        self.assertEqual({each["id"] for each in outcomes if each["error"] is None} - ids, set())
-        self.assertEqual([line for line in quiet.out if json.loads(line)["error"]], [])
-        self.assertTrue(denied)
-        self.wait_for_verdicts(ids, allowed=True)
-        self.wait_for_verdicts(denied, allowed=False)
+    def judge(self, outcomes):
+        buses = {f"session.{session}" for session in range(SESSIONS + 1)}
+        published = {call for bus in buses for call in self.read_calls(bus)}
+        allowed = {
+            (each["bus"], each["id"], "search") for each in outcomes if each["tool"] == "search"
+        }
+        self.assertEqual({bus for bus, *_ in allowed}, buses)
+        self.assertEqual(published, allowed)
+        self.assertEqual(
+            {(each["tool"], (each["error"] or "").rpartition(": ")[2]) for each in outcomes},
+            {("search", ""), ("shell", "not allowed")},
+        )
 
 
 if __name__ == "__main__":

@@ -561,6 +561,7 @@ class OpenApiTest(harness.Case):
             "/page/recipes.js",
             "/page/rows.js",
             "/page/compose.js",
+            "/page/guards.js",
             "/page/job-actions.js",
             "/page/job-dialog.js",
             "/page/job-info.js",

@@ -187,6 +187,7 @@ class TimedTest(ClusterCase):
                     "handle",
                     "jobs",
                     "--phase=pre",
+                    "--name=guard",
                     "--timeout=1m",
                     "--",
                     "sh",

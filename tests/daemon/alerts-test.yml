@@ -239,5 +239,5 @@ tests:
         alertname: HeadwayGuardAbsent
         exp_alerts:
           - exp_labels: {instance: gone, severity: critical}
-            exp_annotations: {summary: 'A guard on gone is not running, so its events wait or are denied.'}
+            exp_annotations: {summary: 'A guard on gone is not running, so its events wait or are refused.'}
       - {eval_time: 8m, alertname: HeadwayGuardAbsent}

@@ -78,7 +78,7 @@ class GuardTest(AccessCase):
         client.manager("RemoveGuard", "(ss)", bus, name)
 
     def assert_absent(self):
-        refused = self.assert_refused("Denied", self.root.publish, "b", "1", "t.a")
+        refused = self.assert_refused("Unavailable", self.root.publish, "b", "1", "t.a")
         self.assertIn('"headway --system handle b --remove=guard"', refused.message)
 
     def test_it_is_absent_once_its_owner_loses_the_permission(self):

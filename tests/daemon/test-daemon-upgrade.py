@@ -266,7 +266,7 @@ class Checks07:
         stored = {"name": "amounts", "patterns": ["order.*"], "on-error": "deny", "required": True}
         self.assertEqual(narrow(guard, stored), stored)
         status, answer = self.publish_to("guarded", "order.new")
-        self.assertEqual((status, answer["reason"]), (403, "handler_gone"))
+        self.assertEqual((status, answer["reason"]), (503, "handler_gone"))
         self.assertEqual(self.publish_to("guarded", "other")[0], 200)
         command = [os.environ["HEADWAY"], "handle", "guarded", "order.*", "--name=amounts"]
         command += ["--phase=pre", "--on-error=deny", "--required", "--", "true"]
@@ -591,8 +591,11 @@ class Checks011:
         self.assertEqual(self.publish_to("checked", "order.new")[1]["reason"], "handler_gone")
         command = [os.environ["HEADWAY"], "handle", "checked", "order.*", "--phase=pre"]
         env = {**os.environ, "DBUS_SESSION_BUS_ADDRESS": self.message_bus.address}
-        # The name is derived from the command and its working directory.
-        guard = subprocess.Popen([*command, "--", "true"], env=env, cwd="/")
+        refusal = subprocess.run(
+            [*command, "--", "true"], env=env, capture_output=True, text=True, check=False
+        )
+        name = refusal.stderr.split()[-1]
+        guard = subprocess.Popen([*command, f"--name={name}", "--", "true"], env=env)
         self.addCleanup(self.enterContext(guard).kill)
         wait_until(lambda: self.publish_to("checked", "order.new")[0] == 200, "the guard")
         (handler,) = self.client().bus("checked", "ListHandlers")[0]

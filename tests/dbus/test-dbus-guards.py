@@ -1,11 +1,14 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """No event passes a guard unchecked: the rule on plain D-Bus, with a real headwayd."""
 
-import contextlib
+import os
+import pathlib
 import signal
+import subprocess
 import time
 
-from daemon_harness import NO_RATES, PATIENCE, GLib, ask, main, wait_until
+from daemon_harness import HEADWAYD, PATIENCE, GLib, main, wait_until
+from guards_case import AWAIT, DURABLE, MINUTE, SOON, GuardCase
 from handler_client import (
     REGISTRATION,
     PreHandler,
@@ -14,74 +17,8 @@ from handler_client import (
     hold,
     start_publish,
 )
-from objects_case import SessionCase
 from support.dbus_client import iterate_until
 from timing import stretched
-
-AWAIT = {"await": True}
-DURABLE = GLib.Variant("s", "durable")
-MINUTE = 60_000
-SOON = {"delay_ms": GLib.Variant("t", 1)}
-
-
-class GuardCase(SessionCase):
-    def guard(self, *arguments, **options):
-        return PreHandler(self.client(), *arguments, **options)
-
-    def absent_guard(self, bus="b", **options):
-        """Leaves a guard `g` whose timeout has passed."""
-        self.guard(bus, name="g", timeout_ms=1, **options).client.leave()
-        self.assert_states("gone", bus=bus)
-
-    def start_publish(self, topic="t.a", data="1", bus="b", **options):
-        """headwayd has read the publish when this returns."""
-        pending = start_publish(self.root, bus, topic, data, **options)
-        self.listed(bus)
-        return pending
-
-    def publish(self, topic="t.a", data="1", bus="b", **options):
-        return start_publish(self.root, bus, topic, data, **options).wait()[0]
-
-    def assert_denied(self, reason, *arguments, **options):
-        refused = self.assert_refused("Denied", lambda: self.publish(*arguments, **options))
-        self.assertTrue(refused.message.endswith(reason), refused)
-        return refused.message
-
-    def assert_gone_over_http(self, bus):
-        """This publish creates the bus if it is missing."""
-        with contextlib.closing(self.daemon.http()) as connection:
-            status, answer = ask(
-                connection, "POST", f"/bus/{bus}/events", {"topic": "t.a", "data": 1}
-            )
-        self.assertEqual((status, answer["reason"]), (403, "handler_gone"))
-
-    def listed(self, bus="b"):
-        return self.root.bus(bus, "ListHandlers")[0]
-
-    def assert_states(self, *states, bus="b"):
-        self.assert_becomes(lambda: [each["state"] for each in self.listed(bus)], list(states))
-
-    def logged(self):
-        return [(each["topic"], each["data"]) for each in self.http("GET", "/bus/b/log")["events"]]
-
-    def assert_logged(self, *events):
-        iterate_until(lambda: len(self.logged()) >= len(events), PATIENCE)
-        self.assertEqual(self.logged(), list(events))
-
-    def remove(self, bus="b", name="g"):
-        self.root.manager("RemoveGuard", "(ss)", bus, name)
-
-    def close(self, bus="b"):
-        self.root.bus(bus, "Close")
-        wait_until(lambda: bus not in self.root.list_buses(), "the end of the bus")
-
-    def restart(self, *options, number=signal.SIGTERM):
-        if number == signal.SIGTERM:
-            self.assert_clean(self.daemon)
-        else:
-            self.daemon.stop(number)
-        self.daemon = self.run_daemon(f"--config={self.config(NO_RATES)}", *options)
-        self.addCleanup(self.daemon.end)
 
 
 class VerdictTest(GuardCase):
@@ -136,8 +73,8 @@ class VerdictTest(GuardCase):
 
             self.guard(reply=append, name=name, **options)
 
-        add("b")
-        add("a")
+        add("b", on_error="continue")
+        add("a", on_error="continue")
         add("z", rewrite=True)
         add("y", rewrite=True, on_error="continue")
         add("l", rewrite=True, priority=101)
@@ -146,6 +83,27 @@ class VerdictTest(GuardCase):
         self.assert_logged(("t.a", "fyzabl"))
         listed = [(each["name"], each["priority"], each["rewrite"]) for each in self.listed()]
         self.assertEqual(listed[-2:], [("l", 101, True), ("f", 99, False)])
+
+    def test_a_change_behind_a_guard_of_the_same_priority_is_denied(self):
+        self.guard(name="a")
+        self.guard(
+            reply=lambda call: call.answer("continue", '{"a b": [1, "\\" "]}'),
+            name="z",
+            on_error="continue",
+        )
+        for data in '{"ab": [1, "\\" "]}', '{"a b": [1, "\\""]}', '{"a b": [1]}':
+            self.assertIn("the guard a", self.assert_denied("called first", "t.a", data))
+        self.assertEqual(self.publish("t.a", '{"a b":[1,"\\" "]}'), 1)
+
+    def test_a_change_in_an_order_that_was_chosen_passes(self):
+        def change(call):
+            call.answer("continue", "2")
+
+        self.guard(name="a", patterns=["t.*"])
+        self.guard(name="z", patterns=["t.*"], reply=change, priority=101)
+        self.guard(name="b", patterns=["u.*"], rewrite=True)
+        self.guard(name="y", patterns=["u.*"], reply=change)
+        self.assertEqual((self.publish("t.a"), self.publish("u.a")), (1, 2))
 
     def test_a_request_skips_only_its_own_guard(self):
         first = self.guard(reply=hold, priority=1, timeout_ms=MINUTE)
@@ -259,6 +217,54 @@ class AbsenceTest(GuardCase):
         self.assertIn("handler_gone", self.assert_refused("Denied", waiting.wait).message)
         self.assert_states("expected")
 
+    def test_an_event_that_the_guard_never_got_is_not_blamed_for_its_crashes(self):
+        waiting = self.crash_during_a_call()
+        innocent = start_publish(self.client(), "b", "t.a")
+        for _ in range(2):
+            guard = self.guard(reply=hold, name="g", timeout_ms=MINUTE, parallel=1)
+            guard.wait()
+            guard.client.leave()
+            self.assert_states("expected")
+        self.assert_refused("Denied", waiting.wait)
+        self.guard(name="g")
+        self.assertEqual(innocent.wait()[0], 1)
+
+    def test_an_earlier_request_is_denied_after_the_timeout_too(self):
+        self.absent_guard()
+        self.assert_denied("handler_gone", request=GLib.Variant("t", 1))
+
+    def leave_during_a_stream(self, *options):
+        """Returns the command, whose three lines are under way."""
+        guard = self.guard(reply=hold, name="g", timeout_ms=1000)
+        lines = pathlib.Path(self.folder, "lines")
+        lines.write_text(
+            "".join(f'{{"topic":"{each}","data":1}}\n' for each in ("t.a", "u", "t.b"))
+        )
+        command = os.environ["HEADWAY"], *options, "pub", "b", "--ndjson"
+        with lines.open() as file:
+            stream = subprocess.Popen(command, stdin=file, env=self.environment())
+        self.addCleanup(self.enterContext(stream).kill)
+        guard.wait()
+        guard.client.leave()
+        self.assert_states("gone")
+        self.assertEqual(self.logged(), [])
+        return stream
+
+    def assert_outwaits(self, stream):
+        self.guard(name="g")
+        self.assert_logged(("t.a", 1), ("u", 1), ("t.b", 1))
+        self.assertEqual(stream.wait(), 0)
+
+    def test_the_lines_that_are_under_way_outwait_the_guard_in_order(self):
+        self.assert_outwaits(self.leave_during_a_stream())
+
+    def test_those_of_an_upload_do_too(self):
+        self.assert_outwaits(self.leave_during_a_stream(f"--http=unix:{self.daemon.socket}"))
+
+    def test_the_lines_of_a_stream_that_has_broken_stop_waiting(self):
+        self.leave_during_a_stream().kill()
+        self.assert_becomes(lambda: self.root.metrics()["headway_publishes_undecided",], 0)
+
     def test_an_undecided_event_is_put_to_a_running_namesake(self):
         old = self.guard(reply=hold, name="g", timeout_ms=MINUTE)
         waiting = self.start_publish("t.deny")
@@ -289,8 +295,9 @@ class RemovalTest(GuardCase):
         self.guard(name="g")
         self.guard(name="plain", on_error="continue")
         self.assert_refused("Busy", self.remove)
-        for bus, name in ("b", "plain"), ("b", "other"), ("b", ""), ("missing", "g"), ("a/b", "g"):
+        for bus, name in ("b", "plain"), ("b", "other"), ("missing", "g"), ("a/b", "g"):
             self.assert_refused("InvalidName", self.remove, bus, name)
+        self.assert_refused("InvalidOption", self.remove, "b", "")
         self.assert_states("ready", "ready")
 
     def test_unregister_removes_it_only_for_another_connection(self):
@@ -459,6 +466,33 @@ class ScheduleTest(GuardCase):
         self.wait_for_report()
 
 
+class RestoreTest(GuardCase):
+    def test_a_restore_keeps_the_guards_of_both_databases(self):
+        self.absent_guard()
+        self.guard(name="removed").unregister()
+        self.shell(f"$HEADWAY backup {self.folder}/backup.db")
+        self.remove(name="removed")
+        self.guard(name="g", patterns=["u.*"])
+        self.guard("s.*", name="added")
+        self.assert_clean(self.daemon)
+        command = HEADWAYD, f"--state-dir={self.folder}/state", f"--restore={self.folder}/backup.db"
+        lines = subprocess.check_output(command, text=True).splitlines()
+        self.assertEqual(
+            [line for line in lines if "guard" in line],
+            [
+                "The guard g of b was kept from the previous database.",
+                "The guard removed of b was taken from the backup.",
+                "The guard added of s.* was kept from the previous database.",
+            ],
+        )
+        self.daemon = self.run_daemon()
+        self.addCleanup(self.daemon.end)
+        self.assertEqual(
+            {each["name"]: each["patterns"] for each in self.listed() + self.listed("s.1")},
+            {"g": ["u.*"], "removed": ["t.*"], "added": ["t.*"]},
+        )
+
+
 class VisibilityTest(GuardCase):
     def test_the_counts_pass_to_the_successors(self):
         guard = self.guard(name="g", timeout_ms=MINUTE)
@@ -496,7 +530,9 @@ class VisibilityTest(GuardCase):
                 if reply is not None:
                     self.guard(reply=reply, name="g", timeout_ms=1 if reply is hold else MINUTE)
                 earlier = self.daemon.errors().count("event_denied")
-                self.assert_denied("", "t.a", secret, principal="alice")
+                self.assert_denied(
+                    "" if reply else "handler_gone", "t.a", secret, principal="alice"
+                )
                 wait_until(
                     lambda: self.daemon.errors().count("event_denied") > earlier, "the report"
                 )

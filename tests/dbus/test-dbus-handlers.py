@@ -36,7 +36,7 @@ def a_matching_handler_is_called(server, name):
     same(call.event[:4] + call.event[5:6], (1, 'a.b', 'kind', 'alice', '{"n":1}'))
     same(call.event[6]['client'], 'me')
     same(json.loads(call.event[6]['meta'])['k'], 1)
-    same(call.context, {'bus': bus.path, 'registration': handler.registration, 'phase': 'post'})
+    same(call.context, {'bus': bus.path, 'bus-name': name, 'registration': handler.registration, 'phase': 'post'})
     wait_until(lambda: handler.get('Handled') == 1)
     same([handler.get(key) for key in ('Patterns', 'Priority', 'Phase', 'Pending', 'Dropped', 'ActivePrincipals')],
          [['a.*'], 100, 'post', 0, 0, 0])

@@ -194,7 +194,7 @@ def a_guard_that_vanishes_leaves_no_open_door(server, name):
         same([entry['state'] for entry in bus.call('ListHandlers')[0]], ['ready'])
         owner.leave()
         wait_until(lambda: bus.call('ListHandlers')[0][0]['state'] == 'gone')
-        expect('Denied', bus.publish, 'g.a', says='handler_gone')
+        expect('Unavailable', bus.publish, 'g.a', says='handler_gone')
         same(bus.publish('free')[0], 1 + number)
     listed = bus.call('ListHandlers')[0][0]
     same((listed['registration'], listed['name'], listed['patterns'], listed['on-error']), (guard.registration, 'guard', ['g.*'], 'deny'))

@@ -529,27 +529,43 @@ test_16_mib_of_a_principal_wait (void)
   g_assert_cmpuint (f.dispatcher->undecided, ==, 4);
 }
 
-/* Many principals are no way around. */
+static void
+on_other_bus (HwBus *bus, const GError *error, gpointer f)
+{
+  g_set_object (&((TestDispatch *) f)->bus, bus);
+}
+
+/* Many principals are no way around, and one bus gets half of what its user may have. */
 static void
 test_a_user_has_a_bound_too (void)
 {
+  static const char *const buses[] = { "first", "second", "third" };
   g_auto (TestDispatch) f;
   g_autofree char *large = g_strnfill (HW_EVENT_CEILING - 100, '1');
 
   set_up (&f);
-  test_handler (&f, "guard", PRE (0))->is_quiet = TRUE;
-  for (guint i = 0; i < 13; i++)
+  for (guint k = 0; k < G_N_ELEMENTS (buses); k++)
     {
-      g_autofree char *name = g_strdup_printf ("p%u", i);
+      guint n_fitting = k < 2 ? 6 : 0;
 
-      g_assert_cmpstr (f.log->str, ==, "");
-      g_assert_cmpint (test_dispatch_wait_us (&f, NULL, name, "foo.a", large), ==,
-                       i < 12 ? 0 : 5000);
-      g_assert_cmpint (test_dispatch_wait_us (&f, NULL, name, "bar.a", large), ==, 0);
-      test_dispatch_pub (&f, name, "foo.a", large);
+      hw_engine_create (f.table, &test_publisher, buses[k], NULL, f.now, on_other_bus, &f);
+      test_handler (&f, "guard", PRE (0))->is_quiet = TRUE;
+      g_string_truncate (f.log, 0);
+      for (guint i = 0; i <= n_fitting; i++)
+        {
+          g_autofree char *name = g_strdup_printf ("p%u", i);
+
+          g_assert_cmpstr (f.log->str, ==, "");
+          g_assert_cmpint (test_dispatch_wait_us (&f, NULL, name, "foo.a", large), ==,
+                           i < n_fitting ? 0 : 5000);
+          g_assert_cmpint (test_dispatch_wait_us (&f, NULL, name, "bar.a", large), ==, 0);
+          test_dispatch_pub (&f, name, "foo.a", large);
+        }
+      g_assert_nonnull (strstr (f.log->str, k < 2
+                                              ? ":6 publishes of user 1000 are already waiting"
+                                              : ":12 publishes of user 1000 are already waiting"));
     }
   g_assert_cmpuint (f.dispatcher->undecided, ==, 12);
-  g_assert_nonnull (strstr (f.log->str, ":12 publishes of user 1000 are already waiting"));
 }
 
 /* Verdicts that come now have no effect, because nothing waits for them. */

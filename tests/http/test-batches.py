@@ -250,7 +250,7 @@ class SlowTest(Case):
         self.assertEqual(read(answer), {1: ids(1)})
 
     def test_a_guard_denies_only_its_own_line(self):
-        self.start_guard("exec headway handle slow --phase=pre -- false")
+        self.start_guard("exec headway handle slow --phase=pre --name=guard -- false")
         denied, other = self.results(batch("slow", 1), batch("a", 1))
         self.assertEqual((denied["code"], other, self.stored("slow")), ("denied", ids(1), []))
 

@@ -303,7 +303,7 @@ class WebhookTest(DaemonCase):
         )
         self.assertNotIn("hw_", self.refuse(f"hooks/topics/t?{'a' * 33}{self.token}", 400)[0])
         self.assertRegex(self.refuse("hooks/topics/hw_alerts", 403)[0], "hw_alerts.*allowed topics")
-        self.start("headway handle hooks --phase=pre -- sh -c 'cat >&2; exit 1'")
+        self.start("headway handle hooks --phase=pre --name=guard -- sh -c 'cat >&2; exit 1'")
         wait_for(
             lambda: self.headwayd.http("POST", "/bus/hooks/topics/t", "payload").status == 403,
             "the handler",

@@ -8,7 +8,8 @@ from lib_case import Case
 # By default, a guard checks `t.*`. It denies every event, except those whose data is a key of
 # `actions`. An outcome is `passed`, `refused` by the library, or the last word of the error.
 HOST = """
-import threading
+import itertools, threading
+numbers = itertools.count()
 other, held, asked, ends = Headway.Client(), [], [], []
 actions = {'hold': lambda request: (request.defer(), held.append(request)),
            'good': lambda request: request.accept()}
@@ -24,7 +25,8 @@ def decide(_, request):
 
 def create(callback=decide, **options):
     handler = Headway.Handler(**{'client': client, 'bus': 'b', 'patterns': ['t.*'],
-                                 'phase': Headway.Phase.PRE, 'timeout_ms': 60000, **options})
+                                 'phase': Headway.Phase.PRE, 'timeout_ms': 60000,
+                                 'name': f'g{next(numbers)}', **options})
     handler.connect('request', callback)
     handler.connect('closed', lambda _, error: ends.append(error))
     return handler

@@ -840,7 +840,8 @@ on_request (HeadwayHandler *handler, HeadwayRequest *request)
 static HeadwayHandler *
 start_guard (Fixture *f, guint timeout_ms)
 {
-  HeadwayHandler *handler = NEW (f, HANDLER, "phase", HEADWAY_PHASE_PRE, "timeout-ms", timeout_ms);
+  HeadwayHandler *handler =
+    NEW (f, HANDLER, "phase", HEADWAY_PHASE_PRE, "name", "guard", "timeout-ms", timeout_ms);
 
   g_signal_connect (handler, "request", G_CALLBACK (on_request), NULL);
   g_signal_connect_swapped (handler, "closed", G_CALLBACK (note_end), f);

@@ -12,7 +12,7 @@ PROGRAM = """
     def run_until(condition):
         while not condition(): GLib.MainContext.default().iteration(True)
     def hold(client, topic):
-        handler = Headway.Handler(client=client, bus='b', patterns=[topic], phase=Headway.Phase.PRE, timeout_ms=60000)
+        handler = Headway.Handler(client=client, bus='b', patterns=[topic], name=topic, phase=Headway.Phase.PRE, timeout_ms=60000)
         handler.connect('request', lambda _, request: (request.defer(), held[topic].append(request)))
         handler.start()
         run_until(lambda: handler.props.registered)

@@ -19,10 +19,10 @@ class Options(GuardCase):
             for options in (dict(priority=1), dict(priority=2, required=True),
                             dict(priority=3, deny_on_error=False), dict(phase=Headway.Phase.POST)):
                 handler = guard(**options)
-                print(handler.deny_on_error, handler.name is not None)
+                print(handler.deny_on_error)
             input()"""
         )
-        self.assertEqual(program.wait_lines(4), ["True True"] * 2 + ["False False"] * 2)
+        self.assertEqual(program.wait_lines(4), ["True"] * 2 + ["False"] * 2)
         self.assertEqual([each["guard"] for each in self.handlers()], [True, True, False, False])
 
     def test_an_exception_denies_the_event_only_in_a_guard(self):
@@ -46,7 +46,7 @@ class Options(GuardCase):
                 print(handler.rewrite, start(event('good'))())
                 handler.remove()"""
         )
-        self.assertEqual(lines, ["False passed", "True checked"])
+        self.assertEqual(lines, ["False first", "True checked"])
 
     def test_conclude_skips_no_guard(self):
         lines = self.host(
@@ -56,12 +56,32 @@ class Options(GuardCase):
         )
         self.assertEqual(lines, ["checked"])
 
-    def test_a_derived_name_is_the_same_in_the_next_run_of_the_same_command(self):
-        text = "print(guard().name, guard().name, guard(patterns=['u']).name)"
-        first, again, edited = (self.host(each)[0].split() for each in (text, text, text + " "))
-        self.assertEqual(again, first)
-        self.assertEqual(len({*first, *edited}), 6)
-        self.assertCountEqual([each["name"] for each in self.handlers()], first + edited)
+    def test_a_guard_without_a_name_is_refused_and_creates_no_bus(self):
+        lines = self.host(
+            """
+            guard(name=None, bus='new')
+            print(Headway.Error(ends[0].code).value_nick, '"name"' in ends[0].message)
+            print(guard(name=None, deny_on_error=False).registered)"""
+        )
+        self.assertEqual(lines, ["invalid-option True", "True"])
+        self.run_headway("info", "new", status=1)
+
+    def test_a_temporary_guard_ends_with_its_program(self):
+        lines = self.host("print(guard(temporary=True).temporary, start(event())()); os._exit(0)")
+        self.assertEqual(lines, ["True checked"])
+        self.wait(lambda: self.handlers() == [])
+
+    def test_a_guard_of_a_prefix_knows_the_bus_and_cannot_wait_for_itself(self):
+        lines = self.host(
+            """
+            def note(_, request):
+                print(request.bus, block(event(), bus='s.audit'))
+                request.accept()
+            handler = guard(note, bus='s.*')
+            print(start(event(), bus='s.1')(), block(event(), bus='s.2'), block(event(), bus='t'))
+            print(outcome(handler.remove), block(event(), bus='s.2'))"""
+        )
+        self.assertEqual(lines, ["s.1 passed", "passed refused passed", "passed passed"])
 
     def test_a_refused_handler_is_reported_if_nobody_listens(self):
         program = self.start_host(
@@ -91,6 +111,13 @@ class Endings(GuardCase):
             )
             self.host("create(name='g').remove()")
         self.run_headway("pub", "b", "t.a", "1")
+
+    def test_a_publish_is_tried_again_until_the_guard_is_back(self):
+        self.host("guard(name='g', timeout_ms=1)")
+        publisher = self.start_host("print(block(event('good')))")
+        self.wait(lambda: self.handlers()[0]["deniedByAbsence"] > 1)
+        self.start_host("guard(name='g'); until(lambda: False)")
+        self.assertEqual(publisher.wait_lines(1), ["passed"])
 
     def test_close_async_answers_the_waiting_events_and_leaves_later_ones_to_a_successor(self):
         lines = self.host(
@@ -138,13 +165,6 @@ class Endings(GuardCase):
             print(code(create(name='g', client=Headway.Client(uri='http+{self.unix_url}'))))"""
         )
         self.assertEqual(lines, ["busy invalid-name checked", "not-supported"])
-
-    def test_remove_finds_the_unnamed_guard_of_an_earlier_run(self):
-        for answer, count in ("", 1), ("remove", 0):
-            program = self.start_host("create().remove() if input() else guard()")
-            print(answer, file=program.process.stdin, flush=True)
-            self.output(program)
-            self.assertEqual(len(self.handlers()), count)
 
     def test_a_guard_checks_the_next_bus_of_that_name(self):
         lines = self.host(
@@ -283,7 +303,7 @@ class Gjs(GuardCase):
                 }
             };
             const handler = new Headway.Handler(
-                {client, bus: 'b', phase: Headway.Phase.PRE, timeout_ms: 60000, rewrite: true});
+                {client, bus: 'b', phase: Headway.Phase.PRE, name: 'gjs', timeout_ms: 60000, rewrite: true});
             handler.connect('request', async (_, request) => {
                 if (request.event.topic === 'bug')
                     return;
@@ -315,7 +335,7 @@ class Gjs(GuardCase):
         self.env.pop("G_DEBUG", None)  # GJS logs the exception as a critical message
         program = self.gjs(
             """
-            const handler = new Headway.Handler({client, bus: 'b', phase: Headway.Phase.PRE});
+            const handler = new Headway.Handler({client, bus: 'b', phase: Headway.Phase.PRE, name: 'g'});
             handler.connect('request', () => {
                 throw new Error('a bug');
             });

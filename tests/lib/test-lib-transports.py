@@ -853,7 +853,9 @@ def recurring(run, client):
 def refuse_when_due(run, client):
     client.target.create_bus("b", None)
     client.target.schedule("b", event(at=TOMORROW_US, key="k0"))
-    with Headway.Handler(client=client.target, bus="b", phase=Headway.Phase.PRE) as handler:
+    with Headway.Handler(
+        client=client.target, bus="b", phase=Headway.Phase.PRE, name="g"
+    ) as handler:
         handler.connect("request", lambda _, request: request.deny("no"))
         handler.start()
         wait(lambda: handler.registered)

@@ -20,6 +20,9 @@
       <arg name="bus" type="s" direction="in"/>
       <arg name="name" type="s" direction="in"/>
     </method>
+    <method name="ListAwaitingGuards">
+      <arg name="guards" type="aa{sv}" direction="out"/>
+    </method>
     <method name="Backup">
       <annotation name="org.gtk.GDBus.C.UnixFD" value="true"/>
       <arg name="file" type="h" direction="in"/>

@@ -11,7 +11,7 @@ from typing import Any
 NDJSON = "application/x-ndjson"
 # A guard that holds each event of the bus `slow` until the file `open` exists.
 SLOW_GUARD = (
-    "exec headway handle slow --phase=pre --timeout=60s -- "
+    "exec headway handle slow --phase=pre --name=guard --timeout=60s -- "
     "sh -c 'until [ -e open ]; do sleep 0.02; done'"
 )
 

@@ -173,7 +173,16 @@ class ShortageTest(TimedCase):
         self.run_headway("create", "b")
         script = f"touch {self.folder}/asked; until [ -e {self.folder}/taken ]; do sleep 0.01; done"
         self.start(
-            "handle", "b", "due", "--phase=pre", "--timeout=1m", "--", "sh", "-c", script
+            "handle",
+            "b",
+            "due",
+            "--phase=pre",
+            "--name=guard",
+            "--timeout=1m",
+            "--",
+            "sh",
+            "-c",
+            script,
         ).wait_error("registered")
         self.run_headway("pub", "b", "due", "1", "--retain", "--in=0")
         wait_until(lambda: os.path.exists(f"{self.folder}/asked"), "the call of the handler")

@@ -95,6 +95,21 @@ hw_principal_table_intern (HwPrincipalTable *self, const char *name, GError **er
 }
 
 HwPrincipal *
+hw_principal_table_intern_pair (HwPrincipalTable *self,
+                                const char *bus,
+                                const HwPrincipal *principal)
+{
+  g_autofree char *name = g_strconcat (bus, "/", principal->name, NULL);
+  HwPrincipal *pair = g_hash_table_lookup (self->principals, name);
+
+  if (pair != NULL)
+    return hw_principal_ref (pair);
+  pair = principal_new (self, name, HW_PRINCIPAL_USER);
+  g_hash_table_insert (self->principals, pair->name, pair);
+  return pair;
+}
+
+HwPrincipal *
 hw_principal_table_restore (HwPrincipalTable *self, const char *name)
 {
   return *name != '\0' ? hw_principal_table_intern (self, name, NULL)

@@ -60,6 +60,11 @@ void hw_principal_table_unref (HwPrincipalTable *self);
 HwPrincipal *hw_principal_table_intern (HwPrincipalTable *self, const char *name, GError **error);
 /* The same for a stored @name, which is empty for the system principal. */
 HwPrincipal *hw_principal_table_restore (HwPrincipalTable *self, const char *name);
+/* Returns: (transfer full): an entry called `BUS/PRINCIPAL`, which stands for that pair wherever
+ * principals are compared. Precondition: @self has only such entries. */
+HwPrincipal *hw_principal_table_intern_pair (HwPrincipalTable *self,
+                                             const char *bus,
+                                             const HwPrincipal *principal);
 
 G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwPrincipal, hw_principal_unref)
 G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwPrincipalTable, hw_principal_table_unref)

@@ -133,6 +133,13 @@ hw_bus_name_check (const char *text, gsize length, GError **error)
 }
 
 gboolean
+hw_bus_scope_check (const char *text, GError **error)
+{
+  return g_str_equal (text, "*") ||
+         hw_bus_name_check (text, strlen (text) - (hw_bus_is_prefix (text) ? 1 : 0), error);
+}
+
+gboolean
 hw_type_check (const char *text, gsize length, GError **error)
 {
   return word_check (&type_grammar, text, length, error);

@@ -9,6 +9,8 @@ G_BEGIN_DECLS
  * Values). FALSE sets the error of that name, whose message tells the fault and the limit. @text
  * need not end in NUL. */
 gboolean hw_bus_name_check (const char *text, gsize length, GError **error);
+/* Also accepts a prefix of bus names, as in `session.*`. */
+gboolean hw_bus_scope_check (const char *text, GError **error);
 gboolean hw_topic_check (const char *text, gsize length, GError **error);
 gboolean hw_pattern_check (const char *text, gsize length, GError **error);
 gboolean hw_type_check (const char *text, gsize length, GError **error);

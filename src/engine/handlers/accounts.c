@@ -63,14 +63,18 @@ has_one_priority (HwHandler *const *handlers, guint n)
 /* Starts the chains for the @handlers of one account, or of the managers. If all have the same
  * priority, they do not wait for each other, so each gets its own chain. @upstream: (nullable). */
 static void
-post (HwHandler *const *handlers, guint n, HwEvent *event, HwUpstream *upstream, HwInstant now)
+post (HwHandler *const *handlers,
+      guint n,
+      HwBus *bus,
+      HwEvent *event,
+      HwUpstream *upstream,
+      HwInstant now)
 {
   guint n_steps = has_one_priority (handlers, n) ? 1 : n;
 
   for (guint i = 0; i < n; i += n_steps)
     {
-      HwChain *chain = hw_steps_create_chain (handlers[i]->dispatcher, handlers + i, n_steps, event,
-                                              HW_PHASE_POST);
+      HwChain *chain = hw_steps_create_chain (handlers + i, n_steps, bus->log->name, event);
 
       if (upstream != NULL && handlers[i]->manage.is_granted)
         hw_upstream_lead (upstream, chain, i);
@@ -81,14 +85,14 @@ post (HwHandler *const *handlers, guint n, HwEvent *event, HwUpstream *upstream,
 }
 
 void
-hw_accounts_offer (GPtrArray *matches, HwEvent *event, HwInstant now)
+hw_accounts_offer (GPtrArray *matches, HwBus *bus, HwEvent *event, HwInstant now)
 {
   HwHandler *const *handlers = (HwHandler *const *) matches->pdata;
   g_autoptr (HwUpstream) upstream = NULL;
 
   if (has_one_priority (handlers, matches->len))
     {
-      post (handlers, matches->len, event, NULL, now);
+      post (handlers, matches->len, bus, event, NULL, now);
       return;
     }
   for (guint i = 0; i < matches->len; i++)
@@ -100,6 +104,6 @@ hw_accounts_offer (GPtrArray *matches, HwEvent *event, HwInstant now)
     {
       while (end < matches->len && compare_chains (handlers + first, handlers + end) == 0)
         end++;
-      post (handlers + first, end - first, event, upstream, now);
+      post (handlers + first, end - first, bus, event, upstream, now);
     }
 }

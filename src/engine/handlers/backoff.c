@@ -64,6 +64,8 @@ hw_backoff_note_success (HwHandlerSet *set, const HwPrincipal *principal, gint64
 
   if (self != NULL && now_us >= self->until_us)
     g_hash_table_remove (set->backoffs, principal);
+  if (self != NULL && g_hash_table_size (set->backoffs) == 0)
+    g_clear_pointer (&set->backoffs, g_hash_table_unref);
 }
 
 gboolean

@@ -71,9 +71,9 @@ hw_misses_keep (HwMisses *self, HwMissRecord *record, HwEvent *event, guint64 by
 }
 
 void
-hw_misses_note_copy (HwMisses *self, const HwEvent *event)
+hw_misses_note_copy (HwMisses *self, const HwPrincipal *principal, const HwEvent *event)
 {
-  HwMissRecord *record = hw_misses_find (self, event->principal);
+  HwMissRecord *record = hw_misses_find (self, principal);
 
   if (record == NULL || record->passed != event)
     return;

@@ -78,7 +78,7 @@ HwMissRecord *hw_misses_get_excess (const HwMisses *self, guint max);
  * events of all records would then cost more than @bytes_max, @record is left without an event. */
 void hw_misses_keep (HwMisses *self, HwMissRecord *record, HwEvent *event, guint64 bytes_max);
 /* Notes that a copy of @event is being sent as a probe, so that the event is not used again. */
-void hw_misses_note_copy (HwMisses *self, const HwEvent *event);
+void hw_misses_note_copy (HwMisses *self, const HwPrincipal *principal, const HwEvent *event);
 /* Ends the suspension of @record by taking back its last miss, so that a single further miss
  * suspends the handler again. */
 void hw_misses_take_back (HwMisses *self, HwMissRecord *record);

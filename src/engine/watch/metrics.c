@@ -298,7 +298,7 @@ static const HwMetricFamily families[] = {
     HW_METRIC_GAUGE,
     HW_METRIC_ABSENT_GUARDS,
     { NULL },
-    "Guards that are not running, so that their events wait or are denied.",
+    "Guards that are not running, so that their events wait or are refused.",
   },
   {
     "headway_publishes_undecided",
