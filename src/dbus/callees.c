@@ -4,7 +4,10 @@
 #include "dbus/callees.h"
 
 #include "base/clock.h"
+#include "base/names.h"
 #include "engine/rights.h"
+
+#include <string.h>
 
 /* Bytes of calls that one connection may owe answers for. A single call may have more. */
 #define OWED_BYTES_MAX (256 * 1024)
@@ -15,7 +18,8 @@
 #define SMALL_CALL_BYTES   (32 * 1024)
 
 /* A handler that owes no answer gets one call beyond the share of its connection, so that another
- * handler cannot disable it. A connection has at most this many such calls. */
+ * handler cannot disable it. A handler of a prefix may use all of them, as its buses would with
+ * handlers of their own. A connection has at most this many such calls. */
 #define EXTRA_CALLS_MAX 8
 
 /* Half of them also serve handlers with overdue answers, so that one principal cannot disable those
@@ -126,6 +130,8 @@ count_extra (const HwCallee *self, const HwCalleeHandler *entry)
 {
   guint n_open = entry->owed - entry->overdue.length;
 
+  if (entry->is_for_prefix)
+    return EXTRA_CALLS_MAX - self->n_extra;
   if (entry->owed == 0)
     return self->n_extra < EXTRA_CALLS_MAX ? 1 : 0;
   if (entry->n_late == 0 || entry->n_late + n_open > EXTRA_PRINCIPALS_MAX)
@@ -165,6 +171,7 @@ hw_callee_add (HwCallee *self, HwCalleeHandler *entry, HwHandler *handler, HwIns
   entry->handler = handler;
   entry->has_room = TRUE;
   entry->is_pre = hw_handler_get_info (handler).phase == HW_PHASE_PRE;
+  entry->is_for_prefix = hw_bus_is_prefix (hw_handler_get_info (handler).bus->log->name);
   g_ptr_array_add (self->entries, entry);
   update (self, now);
 }
@@ -222,6 +229,18 @@ is_late_for (const HwCalleeHandler *entry, const HwPrincipal *principal)
   return g_list_find (entry->overdue.head, principal) != NULL;
 }
 
+/* Whether @entry owes an answer for the bus of @pair. */
+static gboolean
+owes_for_bus (const HwCalleeHandler *entry, const HwPrincipal *pair)
+{
+  gsize length = strcspn (pair->name, "/") + 1;
+
+  for (const GList *at = entry->asked.head; at != NULL; at = at->next)
+    if (strncmp (((const HwPrincipal *) at->data)->name, pair->name, length) == 0)
+      return TRUE;
+  return FALSE;
+}
+
 /* The calls that are left if one of @bytes is made and given up. Precondition: may_call(). */
 static guint
 count_left (const HwCallee *self, const HwCalleeHandler *entry, gsize bytes)
@@ -250,6 +269,8 @@ hw_callee_get_room (const HwCallee *self,
   if (entry->owed == 0)
     return HW_CALL_ROOM_AMPLE;
   n_left = count_left (self, entry, bytes);
+  if (n_left == 0 && entry->is_for_prefix && owes_for_bus (entry, principal))
+    return HW_CALL_ROOM_FOR_OTHERS;
   if (n_left <= 1 && is_late_for (entry, principal))
     return n_left == 0 ? HW_CALL_ROOM_FOR_OTHERS : HW_CALL_ROOM_FOR_PROBE;
   if (entry->owed >= entry->owed_max * 3 / 4 ||
@@ -268,17 +289,17 @@ hw_callee_begin_call (HwCallee *self, HwCalleeHandler *entry, HwCalleeCall *call
   self->n_extra += call->is_extra ? 1 : 0;
   add_owed (self, 1, (gint64) call->bytes);
   entry->owed++;
+  g_queue_push_tail (&entry->asked, hw_principal_ref (call->principal));
   update (self, now);
   return TRUE;
 }
 
 void
-hw_callee_give_up_call (
-  HwCallee *self, HwCalleeHandler *entry, HwCalleeCall *call, HwPrincipal *principal, HwInstant now)
+hw_callee_give_up_call (HwCallee *self, HwCalleeHandler *entry, HwCalleeCall *call, HwInstant now)
 {
-  call->principal = hw_principal_ref (principal);
-  entry->n_late += is_late_for (entry, principal) ? 0 : 1;
-  g_queue_push_tail (&entry->overdue, principal);
+  call->is_given_up = TRUE;
+  entry->n_late += is_late_for (entry, call->principal) ? 0 : 1;
+  g_queue_push_tail (&entry->overdue, call->principal);
   self->callees->overdue++;
   update (self, now);
 }
@@ -286,7 +307,8 @@ hw_callee_give_up_call (
 void
 hw_callee_end_call (HwCallee *self, HwCalleeHandler *entry, const HwCalleeCall *call, HwInstant now)
 {
-  if (call->principal != NULL)
+  g_queue_remove (&entry->asked, call->principal);
+  if (call->is_given_up)
     {
       g_queue_remove (&entry->overdue, call->principal);
       entry->n_late -= is_late_for (entry, call->principal) ? 0 : 1;

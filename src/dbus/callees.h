@@ -47,6 +47,8 @@ void hw_callees_unref (HwCallees *self);
  * @owed: answers that it owes
  * @has_room: what hw_handler_set_room() was told last
  * @is_pre: it is of phase `pre`
+ * @is_for_prefix: its principals are pairs of bus and principal
+ * @asked: the principals (borrowed) of the owed calls, one for each call
  * @overdue: the principals (borrowed) of the owed calls that were given up, one for each call
  * @n_late: how many different principals these are
  *
@@ -60,16 +62,19 @@ typedef struct
   guint owed;
   gboolean has_room;
   gboolean is_pre;
+  gboolean is_for_prefix;
+  GQueue asked;
   GQueue overdue;
   guint n_late;
 } HwCalleeHandler;
 
-/* A call whose answer is owed. The caller owns it, and sets `bytes`. */
+/* A call whose answer is owed. The caller owns it, and sets `bytes` and `principal`. */
 typedef struct
 {
   gsize bytes;
+  HwPrincipal *principal; /* owned, once the call has begun */
   gboolean is_extra;      /* it was made beyond the share of the connection */
-  HwPrincipal *principal; /* owned; NULL until the call is given up */
+  gboolean is_given_up;
 } HwCalleeCall;
 
 /**
@@ -100,7 +105,6 @@ gboolean hw_callee_begin_call (HwCallee *self,
 void hw_callee_give_up_call (HwCallee *self,
                              HwCalleeHandler *entry,
                              HwCalleeCall *call,
-                             HwPrincipal *principal,
                              HwInstant now);
 void hw_callee_end_call (HwCallee *self,
                          HwCalleeHandler *entry,

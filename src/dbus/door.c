@@ -727,6 +727,9 @@ hw_dbus_call_reject_path (HwDBusCall *self)
     hw_dbus_call_refuse (self, HW_ERROR_UNAVAILABLE, "headwayd is stopping");
   else if (unknown != NULL)
     hw_dbus_call_refuse (self, HW_ERROR_UNAVAILABLE, "%s", unknown->message);
+  else if (name != NULL && hw_bus_is_prefix (name) && g_utf8_validate (name, -1, NULL))
+    hw_dbus_call_refuse (self, HW_ERROR_NO_SUCH_BUS,
+                         "\"%s\" is a prefix and no bus; only handlers can name a prefix", name);
   /* Both an unescaped "job_20" and an escaped "job " have such a path. */
   else if (escaped != NULL && name != NULL && g_utf8_validate (name, -1, NULL))
     hw_dbus_call_refuse (self, HW_ERROR_NO_SUCH_BUS,

@@ -354,6 +354,7 @@ class Formats(RestoreCase):
                 content = (STATES / name).read_bytes()
                 content = gzip.decompress(content) if name.endswith(".gz") else content
                 self.backup.write_bytes(content)
+                self.database.write_bytes(present)
                 self.restore("--tokens=backup")
                 self.assertTrue(self.database.read_bytes() == content)
                 self.database.write_bytes(present)

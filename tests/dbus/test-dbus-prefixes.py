@@ -182,6 +182,33 @@ class IsolationTest(PrefixCase):
         start_publish(self.root, "s.2", "t.a")
         self.assertEqual(guard.wait(2).context["bus-name"], "s.2")
 
+    def test_a_bus_with_many_principals_leaves_the_last_call(self):
+        guard = self.guard("s.*", timeout_ms=MINUTE, parallel=3)
+        waiting = [self.start_publish("t.hold", bus="s.1", principal=name) for name in "abcd"]
+        guard.wait(2)
+        self.assertEqual(self.publish(bus="s.2"), 1)
+        self.assertEqual([call.context["bus-name"] for call in guard.calls], ["s.1", "s.1", "s.2"])
+        for number in 1, 2, 4, 5:
+            guard.wait(number).answer()
+        self.assertCountEqual([each.wait()[0] for each in waiting], [1, 2, 3, 4])
+
+    def test_a_large_event_holds_up_no_other_bus(self):
+        guard = self.guard("s.*", timeout_ms=MINUTE)
+        start_publish(self.root, "s.1", "t.hold", '"' + "x" * 300_000 + '"')
+        guard.wait()
+        self.assertEqual(self.publish(bus="s.2"), 1)
+
+    def test_two_buses_at_their_limit_do_not_shut_out_a_third(self):
+        data = '"' + "x" * 1_000_000 + '"'
+        self.restart("--set=event-max-bytes=1048576")
+        self.root.create("s.3")
+        self.guard("s.*", timeout_ms=MINUTE)
+        for bus, count in ("s.1", 33), ("s.2", 33), ("s.3", 1):
+            for _ in range(count):
+                start_publish(self.client(), bus, "t.hold", data, principal="p")
+        iterate_until(lambda: self.root.metrics()["headway_publishes_undecided",] == 67, PATIENCE)
+        self.assertEqual(self.publish("t.a", data, "s.3"), 1)
+
     def test_one_bus_gets_half_of_the_waiting_publishes_of_its_user(self):
         data = '"' + "x" * 1_000_000 + '"'
         self.restart("--set=event-max-bytes=1048576")

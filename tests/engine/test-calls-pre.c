@@ -546,7 +546,7 @@ test_a_user_has_a_bound_too (void)
   set_up (&f);
   for (guint k = 0; k < G_N_ELEMENTS (buses); k++)
     {
-      guint n_fitting = k < 2 ? 6 : 0;
+      guint n_fitting = k < 2 ? 6 : HW_PENDING_BUS_MIN;
 
       hw_engine_create (f.table, &test_publisher, buses[k], NULL, f.now, on_other_bus, &f);
       test_handler (&f, "guard", PRE (0))->is_quiet = TRUE;
@@ -563,9 +563,9 @@ test_a_user_has_a_bound_too (void)
         }
       g_assert_nonnull (strstr (f.log->str, k < 2
                                               ? ":6 publishes of user 1000 are already waiting"
-                                              : ":12 publishes of user 1000 are already waiting"));
+                                              : ":16 publishes of user 1000 are already waiting"));
     }
-  g_assert_cmpuint (f.dispatcher->undecided, ==, 12);
+  g_assert_cmpuint (f.dispatcher->undecided, ==, 16);
 }
 
 /* Verdicts that come now have no effect, because nothing waits for them. */

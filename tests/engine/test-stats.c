@@ -283,7 +283,7 @@ test_handler (Fixture *f, gconstpointer data)
   hw_handler_set_room (handler, FALSE, f->t.now);
   publish (f, "a", 70);
   pass_ms (f, 1000);
-  assert_has (f, "'phase':'post','state':'ready','queued':64,'missed':6}");
+  assert_has (f, "'phase':'post','state':'ready','bus':'my.news','queued':64,'missed':6}");
   assert_has (f, "'behind':0,'lost':6}");
 }
 

@@ -901,7 +901,7 @@ test_guard_of_a_closed_client_denies (Fixture *f, gconstpointer uri)
   publish_as_stranger (f, "conclude");
   g_assert_nonnull (f->error);
   g_assert_nonnull (strstr (f->error->message, headway_handler_get_name (handler)));
-  assert_failed (f, DENIED);
+  assert_failed (f, UNAVAILABLE);
 }
 
 static void
@@ -911,7 +911,7 @@ test_closed_guard_denies_until_it_is_removed (Fixture *f, gconstpointer uri)
 
   headway_handler_close (handler);
   publish_as_stranger (f, "conclude");
-  assert_failed (f, DENIED);
+  assert_failed (f, UNAVAILABLE);
   g_assert_true (headway_handler_remove (handler, NULL, NULL));
   g_assert_cmpuint (publish_as_stranger (f, "deny"), ==, 1);
   g_assert_false (headway_handler_remove (handler, NULL, &f->error));

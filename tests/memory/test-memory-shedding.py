@@ -125,7 +125,7 @@ class Filters(MemoryCase):
         listed = self.root.bus(SITE, "ListHandlers")[0]
         self.assertCountEqual([handler["name"] for handler in listed], names)
         for name in names[0], names[-1]:
-            self.assert_refused("Denied", self.root.publish, SITE, "1", long_patterns(name)[0])
+            self.assert_refused("Unavailable", self.root.publish, SITE, "1", long_patterns(name)[0])
             register(name)
 
 
