@@ -18,12 +18,12 @@
 #define SMALL_CALL_BYTES   (32 * 1024)
 
 /* A handler that owes no answer gets one call beyond the share of its connection, so that another
- * handler cannot disable it. A handler of a prefix may use all of them, as its buses would with
- * handlers of their own. A connection has at most this many such calls. */
+ * handler cannot disable it. A connection has at most this many such calls. */
 #define EXTRA_CALLS_MAX 8
 
-/* Half of them also serve handlers with overdue answers, so that one principal cannot disable those
- * for the others. A handler that owes answers for more principals than this may be dead. */
+/* Half of them also serve handlers with a prefix or with overdue answers, so that one bus or
+ * principal cannot disable those for the others. A handler without a prefix
+ * that owes answers for more principals than this may be dead. */
 #define EXTRA_PRINCIPALS_MAX 3
 
 struct _HwCallee
@@ -130,11 +130,10 @@ count_extra (const HwCallee *self, const HwCalleeHandler *entry)
 {
   guint n_open = entry->owed - entry->overdue.length;
 
-  if (entry->is_for_prefix)
-    return EXTRA_CALLS_MAX - self->n_extra;
   if (entry->owed == 0)
     return self->n_extra < EXTRA_CALLS_MAX ? 1 : 0;
-  if (entry->n_late == 0 || entry->n_late + n_open > EXTRA_PRINCIPALS_MAX)
+  if (!entry->is_for_prefix &&
+      (entry->n_late == 0 || entry->n_late + n_open > EXTRA_PRINCIPALS_MAX))
     return 0;
   return EXTRA_CALLS_MAX / 2 - MIN (self->n_extra, EXTRA_CALLS_MAX / 2);
 }
@@ -269,10 +268,10 @@ hw_callee_get_room (const HwCallee *self,
   if (entry->owed == 0)
     return HW_CALL_ROOM_AMPLE;
   n_left = count_left (self, entry, bytes);
-  if (n_left == 0 && entry->is_for_prefix && owes_for_bus (entry, principal))
-    return HW_CALL_ROOM_FOR_OTHERS;
   if (n_left <= 1 && is_late_for (entry, principal))
     return n_left == 0 ? HW_CALL_ROOM_FOR_OTHERS : HW_CALL_ROOM_FOR_PROBE;
+  if (n_left == 0 && entry->is_for_prefix && owes_for_bus (entry, principal))
+    return HW_CALL_ROOM_FOR_OTHER_BUS;
   if (entry->owed >= entry->owed_max * 3 / 4 ||
       self->owed >= get_share (self->callees, 0) * 3 / 4 ||
       self->owed_bytes + bytes > OWED_BYTES_MAX * 3 / 4)

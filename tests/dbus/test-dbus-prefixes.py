@@ -192,6 +192,14 @@ class IsolationTest(PrefixCase):
             guard.wait(number).answer()
         self.assertCountEqual([each.wait()[0] for each in waiting], [1, 2, 3, 4])
 
+    def test_the_principals_of_a_bus_take_turns_at_the_other_calls(self):
+        guard = self.guard("s.*", hold, timeout_ms=MINUTE, parallel=2)
+        for name in "aabc":
+            self.start_publish(f"t.{name}", bus="s.1", principal=name)
+        for number in range(1, 5):
+            guard.wait(number).answer()
+        self.assertEqual([call.topic for call in guard.calls], ["t.a", "t.b", "t.c", "t.a"])
+
     def test_a_large_event_holds_up_no_other_bus(self):
         guard = self.guard("s.*", timeout_ms=MINUTE)
         start_publish(self.root, "s.1", "t.hold", '"' + "x" * 300_000 + '"')
