@@ -390,6 +390,16 @@
     </property>
 
     <!--
+        LaneDepth:
+        @since: 0.12
+
+        How many segments of a topic name its lane, or 0 for all.
+    -->
+    <property name="LaneDepth" type="u" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="const"/>
+    </property>
+
+    <!--
         ReportTo:
         @since: 0.3
 

@@ -19,7 +19,7 @@ import {
   updates,
   write,
 } from './page.js'
-import {cancelEvent, describeEntry} from './schedule.js'
+import {cancelEvent, runEvent, describeEntry} from './schedule.js'
 
 /** @import {Action, Job} from './job-info.js' */
 /** @typedef {{bus: string, state: string, group?: string, patterns?: string[]}} View */
@@ -31,6 +31,9 @@ const LOOKUP_JOBS = 200 // whose ids fit into a URL
 
 Object.assign(GERMAN, {
   'Cancel job': 'Auftrag abbrechen',
+  'Publish a copy of this now? The schedule does not change.':
+    'Jetzt eine Kopie davon senden? Der Zeitplan ändert sich nicht.',
+  'Published as #%': 'Gesendet als #%',
   'Retry all': 'Alle wiederholen',
   'Cancel all': 'Alle abbrechen',
   'Discard all': 'Alle verwerfen',
@@ -458,6 +461,24 @@ export function unschedule(bus, entry) {
           count > 0
             ? t('Removed from the schedule: %', count)
             : t('Nothing was removed, because this is no longer waiting on the schedule'),
+      }),
+  )
+}
+
+/**
+ * @param {string} bus
+ * @param {{position: string, key?: string}} entry of the schedule
+ */
+export function runScheduled(bus, entry) {
+  ask(
+    t('Publish a copy of this now? The schedule does not change.'),
+    describeEntry(entry),
+    t('Run now'),
+    () =>
+      runChange(bus, {
+        name: `run ${entry.position}`,
+        steps: [() => runEvent(bus, entry)],
+        describe: id => t('Published as #%', `${id}`),
       }),
   )
 }

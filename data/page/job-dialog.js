@@ -32,7 +32,7 @@ import {
   write,
 } from './page.js'
 import {placeRows} from './rows.js'
-import {RUN_GROUP} from './schedule.js'
+import {RUN_GROUP, formatDuration} from './schedule.js'
 
 /** @import {Action, Job} from './job-info.js' */
 /**
@@ -49,6 +49,7 @@ import {RUN_GROUP} from './schedule.js'
 
 Object.assign(GERMAN, {
   'This event is not a job': 'Dieses Ereignis ist kein Auftrag',
+  'Attempts': 'Versuche',
   'attempts: %': 'Versuche: %',
   'published %': 'gesendet %',
   'started %': 'gestartet %',
@@ -78,6 +79,16 @@ function showSection(id, json, text) {
   if (text) write($(id), text)
   else showEnvelope($(id), json ?? '')
 }
+
+/** @param {Record<string, any>} attempt of the `history` of a job */
+const describeAttempt = ({attempt, startedAt, durationMs, worker, outcome, reason}) =>
+  join(
+    `#${attempt}`,
+    stateOf({state: outcome})[0],
+    startedAt && t('started %', formatTime(startedAt)),
+    startedAt && (durationMs < 10000 ? `${durationMs} ms` : formatDuration(durationMs)),
+    worker,
+  ) + (reason ? `\n${withoutColours(reason).replace(/^/gm, '  ')}` : '')
 
 /**
  * @param {Job} job
@@ -111,6 +122,7 @@ function drawJob(job, bus) {
   showSection('job-progress', texts.progress)
   showSection('job-reason', null, withoutColours(job.reason))
   showSection('job-stack', null, withoutColours(job.stack))
+  showSection('job-history', null, job.history?.map(describeAttempt).join('\n'))
   showSection(
     'job-output',
     null,

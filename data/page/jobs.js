@@ -3,7 +3,14 @@
 // The address says what is shown, and a click only changes the address. page.js announces each
 // round of reports.
 // Jobs are requested only after a change has shown up there.
-import {cancelTapped, changeChosen, changeMatching, labelForAll, unschedule} from './job-actions.js'
+import {
+  cancelTapped,
+  changeChosen,
+  changeMatching,
+  labelForAll,
+  runScheduled,
+  unschedule,
+} from './job-actions.js'
 import {openJob} from './job-dialog.js'
 import {
   FINISHED,
@@ -619,6 +626,7 @@ $('schedule-rows').onclick = ({target}) => {
   if (!target.matches('button') && !getSelection().isCollapsed) return
   if (!row.contains(document.activeElement)) focusRow(row)
   if (target.matches('.cancel')) unschedule(view.bus, entry)
+  else if (target.matches('.run')) runScheduled(view.bus, entry)
   else if (entry.job) openJob(entry.job.id, entry.job.group)
   else openEvent(entry)
 }

@@ -38,6 +38,7 @@ Object.assign(GERMAN, {
   'refused': 'abgelehnt',
   'postponed job': 'aufgeschobener Auftrag',
   'key %': 'Schlüssel %',
+  'Run now': 'Jetzt ausführen',
   'Remove': 'Entfernen',
   'Celery will go on showing this task as pending. To tell its caller, use revoke() instead.':
     'Celery zeigt diese Aufgabe weiter als ausstehend. Damit ihr Aufrufer davon erfährt, verwenden Sie stattdessen revoke().',
@@ -175,7 +176,7 @@ export const describeEntry = entry =>
 
 function drawEntry(row, entry, summary) {
   const {job, key, cron, timeZone, everyMs, reason} = entry
-  const [[date, distance], [title, note], [rule, zone], [button]] = [...row.children].map(
+  const [[date, distance], [title, note], [rule, zone], [run, button]] = [...row.children].map(
     cell => cell.children,
   )
   write(date.firstChild, describeDate(entry))
@@ -197,6 +198,8 @@ function drawEntry(row, entry, summary) {
       : (cron ?? (everyMs ? t('every %', formatPeriod(everyMs)) : t('once'))),
   )
   write(zone, timeZone ?? '')
+  write(run, t('Run now'))
+  run.hidden = Boolean(job)
   write(button, t('Remove'))
   row.dataset.state = reason ? 'failed' : ''
   row.entry = entry
@@ -224,4 +227,9 @@ updates.addEventListener('gone', () => $('scheduled').close())
 export async function cancelEvent(bus, {position, key, refusedAt}) {
   const query = {position, ...(key && {key}), ...(refusedAt && {state: 'refused'})}
   return JSON.parse(await request(`${busPath(bus)}/scheduled`, query, null, 'DELETE')).count
+}
+
+// Resolves to the id of the copy.
+export async function runEvent(bus, {position, key}) {
+  return JSON.parse(await request(`${busPath(bus)}/scheduled/run`, {}, {position, key})).id
 }

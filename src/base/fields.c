@@ -70,8 +70,8 @@ hw_field_has_default (const HwField *self, gconstpointer values)
 {
   const char *text;
 
-  if (self->type == HW_FIELD_EVENT)
-    return MEMBER (HwEvent *, values, self) == NULL;
+  if (self->type == HW_FIELD_EVENT || self->type == HW_FIELD_DICTS)
+    return MEMBER (gpointer, values, self) == NULL;
   if (self->type != HW_FIELD_STRING && self->type != HW_FIELD_JSON)
     return hw_field_get_number (self, values) == self->initial;
   text = hw_field_get_string (self, values);

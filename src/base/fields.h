@@ -126,7 +126,7 @@ void hw_fields_clear (const HwField *fields, gpointer values);
 /* These two work on numbers, booleans, words and times, and check nothing. */
 guint64 hw_field_get_number (const HwField *self, gconstpointer values);
 void hw_field_set_number (const HwField *self, gpointer values, guint64 number);
-/* Works on the same types, and also on strings and events. */
+/* Works on the same types, and also on strings, events and HW_FIELD_DICTS. */
 gboolean hw_field_has_default (const HwField *self, gconstpointer values);
 /* Returns: (nullable). */
 const char *hw_field_get_string (const HwField *self, gconstpointer values);

@@ -7,6 +7,7 @@
 #include "base/names.h"
 #include "dbus/variant.h"
 #include "engine/join.h"
+#include "engine/rerun.h"
 
 /* A call that waits for the engine's reply. In rare cases a take then also waits until its peer has
  * read enough earlier replies to make room for the jobs. */
@@ -306,8 +307,10 @@ ask (HwDBusCall *call, HwBus *bus, const HwRequest *request, HwDBusReplyFunc fun
     }
   if (request->worker != NULL)
     watch_worker (call);
-  hw_engine_request (call->door->engine, &call->peer->caller, bus, request, hw_clock_now (),
-                     &self->reply_to);
+  (request->operation == HW_OPERATION_RUN_SCHEDULED
+     ? hw_engine_run_scheduled
+     : hw_engine_request) (call->door->engine, &call->peer->caller, bus, request, hw_clock_now (),
+                           &self->reply_to);
 }
 
 /* A D-Bus argument cannot be left out. So an empty string means that it was not given, and so does

@@ -8,6 +8,7 @@
 #include "base/error.h"
 #include "base/fields-json.h"
 #include "engine/join.h"
+#include "engine/rerun.h"
 #include "http/conditions.h"
 #include "wire/frame.h"
 
@@ -165,8 +166,10 @@ serve (HwHttpRequest *request)
     hw_engine_join (request->context->engine, &request->caller, request->bus_name->str, &decoded,
                     hw_clock_now (), &call->reply_to);
   else
-    hw_engine_request (request->context->engine, &request->caller, bus, &decoded, hw_clock_now (),
-                       &call->reply_to);
+    (decoded.operation == HW_OPERATION_RUN_SCHEDULED
+       ? hw_engine_run_scheduled
+       : hw_engine_request) (request->context->engine, &request->caller, bus, &decoded,
+                             hw_clock_now (), &call->reply_to);
   hw_http_request_forget_query (request);
 }
 

@@ -180,6 +180,38 @@ class Jobs(JobCase):
             self.run_headway("group", "discard", "b", "g")
         self.run_headway("wait", "b")
 
+    def test_the_attempts_of_a_job_are_shown_until_a_purge(self):
+        self.queue(1, "--lane-depth=2", "--retry-delay=1ms")
+        script = '[ $HEADWAY_ATTEMPT = 2 ] || { echo "disk full" >&2; exit 1; }; echo made'
+        self.run_headway(
+            "work", "b", "g", "--until-empty", "--keep-output", "--", "sh", "-c", script
+        )
+        self.assertRegex(
+            self.run_headway("jobs", "b", "1")[0],
+            r"(?s)history: +1  \S+  [\d.]+s  failed  .*disk full\s+2  \S+  [\d.]+s  done  ",
+        )
+        (job,) = self.jobs("--all", "--since=1h")
+        self.assertEqual([each["outcome"] for each in job["history"]], ["failed", "done"])
+        self.assertEqual(self.jobs("--all", f"--since=@{int(time.time()) + 60}"), [])
+        self.assertRegex(self.run_headway("purge", "b", "--until=1h")[0], "^deleted events: 0,")
+        freed = json.loads(self.run_headway("purge", "b", "--json")[0])
+        self.assertEqual((freed["events"], freed["results"]), (1, 1))
+        self.assertNotIn("history", self.jobs("1")[0])
+        self.assertIn("missing", self.run_headway("purge", "missing", status=1)[1])
+
+    def test_purge_asks_at_a_terminal(self):
+        self.run_headway("pub", "b", "t", "1")
+        for answer, status, n_left in (b"n\n", 1, 1), (b"y\n", 0, 0):
+            ours, theirs = pty.openpty()
+            self.addCleanup(os.close, ours)
+            self.addCleanup(os.close, theirs)
+            os.write(ours, answer)
+            done = subprocess.run(
+                self.command("purge", "b"), env=self.env, stdin=theirs, stdout=theirs, stderr=theirs
+            )
+            self.assertEqual(done.returncode, status)
+            self.assertEqual(len(self.run_headway("log", "b")[0].splitlines()), n_left)
+
 
 class JobsOverHttp(Jobs):
     http = True
@@ -513,7 +545,7 @@ class Commands(JobCase):
             self.assertIn(r"\u001b[31m", read_until("[31m"))
         shown = self.run_headway("pub", "b", "t", "65", "--wait", status=1)[1]
         shown += self.run_headway("jobs", "b")[0] + self.run_headway("jobs", "b", "1", "2")[0]
-        self.assertEqual((shown.count(r"\u001b[3"), shown.count("\033")), (5, 0))
+        self.assertEqual((shown.count(r"\u001b[3"), shown.count("\033")), (7, 0))
 
     def test_output_that_would_be_cut_or_altered_fails_its_job(self):
         # The worker passes the output on, and Program reads only UTF-8.

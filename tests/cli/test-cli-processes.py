@@ -347,7 +347,10 @@ class Cancelling(ProcessCase):
         self.assertEqual(self.counts(), {"inFlight": 1})
         self.let_go()
         worker.wait_error("job 1 was cancelled")
-        self.assertEqual(worker.err[-2:], ["finished", "headway: job 1 was cancelled"])
+        self.assertEqual(
+            worker.err[-2:],
+            ["finished", "headway: bus jobs, group g, topic t: job 1 was cancelled"],
+        )
 
     def test_a_program_that_ignores_sigterm_is_killed(self):
         _, program = self.cancel()

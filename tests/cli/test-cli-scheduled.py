@@ -43,6 +43,16 @@ class Scheduled(Case):
         )
         self.assertEqual((self.scheduled(), self.run_headway("log", "b")[0]), ([], ""))
 
+    def test_run_publishes_a_copy(self):
+        self.run_headway("pub", "b", "t", "7", "--every=1d", "--in=1h", "--key=k")
+        before = self.scheduled()
+        self.assertEqual(self.run_headway("scheduled", "b", "--run=k")[0], "1\n")
+        self.assertEqual(self.run_headway("scheduled", "b", "--run=k", "--json")[0], '{"id":2}\n')
+        self.assertEqual(self.run_headway("log", "b", "--data")[0], "7\n7\n")
+        self.assertEqual(self.scheduled(), before)
+        self.assertIn("no such", self.run_headway("scheduled", "b", "--run=x", status=1)[1])
+        self.run_headway("scheduled", "b", "--run=k", "--cancel-all", status=2)
+
     def test_every(self):
         first = self.run_headway("pub", "b", "t", "1", "--every=1d", "--key=k")[0]
         self.assertEqual(

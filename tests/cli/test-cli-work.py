@@ -149,7 +149,7 @@ class Work(Case):
         self.assertEqual(
             sorted(line for line in err.splitlines() if "for good" in line),
             [
-                f"headway: job {n} has failed for good; to see it, run: headway jobs jobs {n}"
+                f"headway: bus jobs, group g, topic t: job {n} has failed for good; to see it, run: headway jobs jobs {n}"
                 for n in (1, 2)
             ],
         )
@@ -176,7 +176,7 @@ class Work(Case):
             (
                 1,
                 [
-                    "headway: job 1 failed in attempt 1: the command exited with status 1",
+                    "headway: bus jobs, group g, topic t: job 1 failed in attempt 1: the command exited with status 1",
                     'headway: group "g" of bus "jobs" was deleted; exiting',
                 ],
             ),

@@ -28,8 +28,31 @@ class Jobs(ShellCase):
         self.assertEqual((shell.lines.count("small-cat.jpg"), shell.err), (2, []))
         self.assertIn("result     small-cat.jpg", shell.lines)
         self.assertRegex(
+            self.run_shell(blocks("docs/jobs.md", "What happened to a job")[0]),
+            r'(?s)thumbnails +done.*"outcome": "done"',
+        )
+        self.assertRegex(
             self.run_shell(routes), r'(?s)"jobs":\[\].*"count":0.*"result":"small-cat.jpg"'
         )
+
+    def test_the_data_of_one_customer_is_deleted_and_the_jobs_of_others_stay(self):
+        (shop,) = blocks("docs/jobs.md", "Organizing the jobs of an application")
+        purge, recipe = blocks("docs/jobs.md", "Deleting finished jobs")
+        self.run_shell(
+            f"""{shop}
+            headway create shop-reports --storage=durable
+            headway group set shop export --report-to=shop-reports
+            headway work shop export --until-empty --keep-output -- cat
+            ! headway work shop mail --until-empty -- sh -c 'cat >&2; exit 65' 2>&1
+            headway pub shop export.customer17.a42 '"orders"'
+            headway pub shop mail.customer18 '"welcome"'
+            {purge}"""
+        )
+        backup = "headway backup - | grep -aoE 'customer1[78]|newsletter|invoices|orders' | sort -u"
+        self.assertEqual(len(self.run_shell(backup).split()), 5)
+        self.run_shell(recipe)
+        self.assertEqual(self.run_shell(backup).split(), ["customer18"])
+        self.assertEqual(self.run_shell("headway work shop mail --until-empty -- cat"), "welcome\n")
 
     def test_a_dead_letter_becomes_a_notification(self):
         desktop = self.start_mock("notification_daemon")

@@ -208,6 +208,8 @@ VALID = {
     "joinGroup": {"path": {"bus": "joinGroup", "group": "new"}},
     "takeJobs": {"body": {"waitMs": 0, "untilEmpty": True}},
     "advanceScheduled": {"body": {"key": "k"}},
+    "runScheduled": {"body": {"key": "k"}},
+    "purgeBus": {"path": {"bus": "joinGroup"}},
     "cancelScheduled": {"query": {"all": 1}},
     **dict.fromkeys(("ackJobs", "nackJobs", "extendLeases"), {"body": {"receipts": [RECEIPT]}}),
     **dict.fromkeys(
@@ -497,6 +499,8 @@ class OpenApiTest(harness.Case):
             ),
             {"count": 0},
         )
+        self.call("POST", "/bus/{bus}/scheduled/run", {"key": "k"}, bus="timed")
+        self.call("POST", "/bus/{bus}/purge", {"until": "1h"}, bus="timed")
         for query in ({"key": "k"}, {"all": 1}):
             self.assertEqual(
                 self.call("DELETE", "/bus/{bus}/scheduled", query=query, bus="timed"), {"count": 1}

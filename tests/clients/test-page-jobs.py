@@ -357,6 +357,22 @@ class JobsTest(JobsCase):
             ("cw", 1),
         )
 
+    def test_a_scheduled_event_runs_now_and_its_job_shows_its_attempts(self):
+        self.begin(1)
+        self.work("nack", receipts=self.take(1), retry=False, reason="<b>disk full")
+        self.shell("headway pub photos image.sweep 2 --every=2h --in=2h --key=sweep")
+        self.open_page()
+        self.page.click("#tabs [value=scheduled]")
+        self.page.wait_text("#schedule-rows", "Run now")
+        self.page.click("#schedule-rows .run")
+        self.page.click("#confirmed")
+        self.page.wait_text("#outcome", "Published as #2")
+        self.assertEqual(self.states(), "fw")
+        self.page.click("#tabs [value=failed]")
+        self.wait_jobs(1)
+        self.page.click("#job-rows .open")
+        self.page.wait_text("#job-history", r"#1 · failed · started .* ms.*\s+<b>disk full")
+
     def test_a_bus_without_jobs_shows_its_schedule_in_pages(self):
         self.shell(
             "seq 60 | headway pub news tea --lines --in=1h; headway pub news coffee 1 --in=2h"

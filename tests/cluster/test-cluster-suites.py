@@ -40,6 +40,7 @@ LEFT_OUT = {
     "they are about the bus that a command creates": "missing_bus_becomes_a_queue pattern_waits_for_the_bus every "
     "from_now_includes_the_event_that_creates_the_bus "
     "group_create_and_pub_wait_make_a_queue_too a_refused_topic_is_accepted_once_it_has_a_group",
+    "they read the local database": "the_bytes_leave_the_file",
     "the leader refuses such answers sooner": "unread_answers_count_against_their_caller_alone",
     "the limit of a principal is approximate": "publisher_says_why_it_waits",
 }
@@ -170,6 +171,8 @@ def adopt(path, mixin, *names):
 
 adopt("groups/test-states.py", OverHttp, "ListTest", "TrackTest")
 adopt("groups/test-results.py", OverHttp, "ResultTest")
+adopt("groups/test-history.py", OverHttp, "AttemptTest", "LaneDepthTest", "RunScheduledTest")
+adopt("groups/test-purge.py", OverHttp, "PurgeTest")
 adopt("timed/test-daemon.py", OverCommand, "RestartTest")
 if IS_LONG:
     adopt("groups/test-states.py", OverHttp, "CancelTest", "WaitTest")

@@ -636,6 +636,38 @@ class MixedTest(ExpiryCase):
         self.assertEqual(new.call("GET", f"/jobs?wait=20&baseline={baseline}")["verdict"], "lost")
         new.shell("headway wait jobs")
 
+    def test_it_takes_over_jobs_with_attempts_after_a_purge(self):
+        new = self.machine("new").join(whenFull="refuse")
+        new.call("PUT", "/groups/g", {}, 201)
+        new.post({}, {}, {})
+        done, failed = new.call("POST", "/groups/g/take", {"max": 2})["jobs"]
+        new.call("POST", "/groups/g/ack", {"receipts": [done["receipt"]], "result": 1})
+        new.call("POST", "/groups/g/nack", {"receipts": [failed["receipt"]], "retry": False})
+        new.call("POST", "/purge", {})
+        old = self.old_machine().join()
+        new.stop()
+        wait_until(lambda: old.call("GET").get("leader") == "old", "the old leader")
+        old.shell("headway retry jobs --all && headway work jobs g --until-empty -- true")
+        group = old.call("GET", "/groups/g")
+        self.assertEqual([group[key] for key in ("done", "lost", "lostUnknown")], [3, 0, False])
+        self.assertNotIn("damage", old.daemon.errors())
+
+    def test_a_lane_depth_is_refused_beside_it_and_keeps_it_from_leading(self):
+        new = self.machine("new").join(whenFull="refuse")
+        new.call("PUT", "/groups/plain", {}, 201)
+        old = self.old_machine().join()
+        command = "headway group create jobs g --lane-depth=2"
+        self.assertIn("0.11", new.shell(command, 1))
+        old.stop()
+        new.shell(command)
+        with running_release(self.release):
+            old.start()
+        old.join()
+        new.stop()
+        self.assertEqual(old.request("GET", "/bus/jobs/groups/g")[0], 503)
+        new.start()
+        self.assertEqual(new.join().call("GET", "/groups/g")["laneDepth"], 2)
+
     def test_it_wakes_and_follows_a_resting_bus(self):
         old, new = self.old_machine().join(), self.machine("new").join()
         streams = old.follow(), new.follow()

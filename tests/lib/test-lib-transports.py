@@ -467,6 +467,8 @@ def on_bus(client, bus):
     client.list_refused(bus, 0)
     client.discard_refused(bus, None)
     client.cancel_scheduled_of(bus, "token:none")
+    client.purge(bus, "1h")
+    client.run_scheduled(bus, "missing")
     client.list_groups(bus)
     client.create_group(bus, "new", None)
     on_group(client, bus, "new")
@@ -845,6 +847,7 @@ def recurring(run, client):
         ("k", 400 * DAY_MS),
     ):
         client.schedule("b", event(key=key, every_ms=every_ms))
+        client.run_scheduled("b", key)
     assert [(each.key, each.every_ms, each.reason) for each in client.list_scheduled("b")] == [
         ("k", DAY_MS, None)
     ]

@@ -281,6 +281,11 @@
       <arg name="key" type="s" direction="in"/>
       <arg name="count" type="t" direction="out"/>
     </method>
+    <method name="RunScheduled">
+      <arg name="key" type="s" direction="in"/>
+      <arg name="options" type="a{sv}" direction="in"/>
+      <arg name="id" type="t" direction="out"/>
+    </method>
     <method name="ListJobs">
       <arg name="options" type="a{sv}" direction="in"/>
       <arg name="jobs" type="aa{sv}" direction="out"/>
@@ -293,6 +298,10 @@
     <method name="RetryJobs">
       <arg name="options" type="a{sv}" direction="in"/>
       <arg name="count" type="t" direction="out"/>
+    </method>
+    <method name="Purge">
+      <arg name="options" type="a{sv}" direction="in"/>
+      <arg name="freed" type="a{sv}" direction="out"/>
     </method>
     <method name="CreateGroup">
       <arg name="name" type="s" direction="in"/>
@@ -521,6 +530,9 @@
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
     </property>
     <property name="NewestOnly" type="b" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="const"/>
+    </property>
+    <property name="LaneDepth" type="u" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="const"/>
     </property>
     <property name="ReportTo" type="s" access="read">

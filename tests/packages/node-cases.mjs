@@ -346,6 +346,10 @@ export async function textStaysText(bus) {
     (await client.listScheduled(bus)).map(({ key }) => key),
     ['a+b/c='],
   );
+  const copy = await client.runScheduled(bus, 'a+b/c=');
+  assert.deepEqual(await client.listJobs(bus, { since: new Date(0) }), []);
+  assert.equal((await client.purge(bus, { until: new Date(1000) })).events, 0);
+  assert.equal((await client.purge(bus)).events, copy);
   assert.deepEqual(
     [await client.cancelScheduled(bus, 'a+b/c='), await client.cancelScheduled(bus, 'a+b/c=')],
     [true, false],

@@ -44,6 +44,8 @@ UNREPEATABLE = {
     "POST /page/link": "manage('OpenPage', '()')",
     "POST /bus/q/jobs/cancel": "client.cancel_jobs('q', {'ids': [1]})",
     "POST /bus/q/jobs/retry": "client.retry_jobs('q', {'ids': [1]})",
+    "POST /bus/q/purge": "client.purge('q', None)",
+    "POST /bus/q/scheduled/run": "client.run_scheduled('q', 'key')",
     "POST /bus/q/groups/g/failed/retry": "client.retry_failed('q', 'g', None, True)",
     "POST /bus/q/groups/g/failed/discard": "client.discard_failed('q', 'g', None, True)",
     "PATCH /bus/q ": "client.set_storage('q', GLib.Variant('a{sv}', {'storage': GLib.Variant('s', 'durable')}))",

@@ -158,6 +158,13 @@ class Calls(Case):
             connection.recv(1000)
         self.assertEqual(self.client.history("b")[0].data, [10**5000 - 1])
 
+    def test_running_a_scheduled_event_and_purging(self):
+        self.client.schedule("b", "t", 1, delay=HOUR, key="a+b")
+        self.assertEqual(self.client.run_scheduled("b", "a+b"), 1)
+        self.assertEqual(self.client.list_jobs("b", since=HOUR), [])
+        self.assertEqual(self.client.purge("b", until=HOUR)["events"], 0)
+        self.assertEqual(self.client.purge("b")["events"], 1)
+
     def test_scheduling(self):
         due = datetime.datetime.now(datetime.timezone.utc).replace(microsecond=0) + HOUR
         self.assertEqual(self.client.schedule("b", "t", 1, at=due, key="a+b"), due)

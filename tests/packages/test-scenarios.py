@@ -898,7 +898,7 @@ class Scenarios(rig.Case):
         driver = self.drive()
         driver.work()
         self.wait_job(2, "done")
-        driver.wait_error("job 1 is abandoned")
+        driver.wait_error("bus q, group g, topic t: the handler.* of job 1 is abandoned")
         driver.wait_error(r"driver.*(, in handle|\.mjs:\d+)")
         self.assertEqual(self.job(1)["reason"], "timeout")
         self.check_late_return(driver)

@@ -50,13 +50,17 @@ say_unfinished (HeadwayClient *client, const char *bus, const char *group)
   return TRUE;
 }
 
-gboolean
-hw_cli_confirm_deletion (HeadwayClient *client, const char *bus, const char *group)
+static gboolean
+can_ask (void)
+{
+  return isatty (STDIN_FILENO) && isatty (STDERR_FILENO);
+}
+
+static gboolean
+ask (void)
 {
   char answer[256];
 
-  if (!isatty (STDIN_FILENO) || !isatty (STDERR_FILENO) || !say_unfinished (client, bus, group))
-    return TRUE;
   g_printerr ("headway: %s [y/N] ", _ ("continue?"));
   if (fgets (answer, sizeof answer, stdin) == NULL)
     g_printerr ("\n");
@@ -64,4 +68,20 @@ hw_cli_confirm_deletion (HeadwayClient *client, const char *bus, const char *gro
     return TRUE;
   hw_cli_say (_ ("nothing was deleted"));
   return FALSE;
+}
+
+gboolean
+hw_cli_confirm_deletion (HeadwayClient *client, const char *bus, const char *group)
+{
+  return !can_ask () || !say_unfinished (client, bus, group) || ask ();
+}
+
+gboolean
+hw_cli_confirm_purge (const char *bus)
+{
+  if (!can_ask ())
+    return TRUE;
+  hw_cli_say (
+    _ ("this would delete the history of bus \"%s\", and the results of its finished jobs"), bus);
+  return ask ();
 }

@@ -12,6 +12,7 @@ typedef struct
   char **types;
   char *from;
   char *by;
+  char *lane_depth;
   gboolean is_ordered;
   gboolean is_newest_only;
   char *attempts;

@@ -199,7 +199,7 @@ hw_cli_groups_say_replaced (HeadwayClient *client, const char *bus, const char *
 static char *
 describe_limits (GVariant *group)
 {
-  static const char *const counts[] = { "max-running", "max-running-per-queue" };
+  static const char *const counts[] = { "max-running", "max-running-per-queue", "lane-depth" };
   g_autofree char *rate = hw_cli_dbus_dup_text (group, "rate");
   g_autofree char *timeout =
     hw_unit_format (hw_cli_dbus_get_number (group, "timeout-ms"), HW_UNIT_MILLISECONDS);

@@ -71,16 +71,20 @@ dup_running_time (const HwCliJob *job)
   return dup_elapsed (job->info.status == HW_STATUS_RUNNING ? job->info.started_ms : 0);
 }
 
+static char *
+format_duration (guint64 us)
+{
+  return us < PRECISE_US ? g_strdup_printf ("%.2fs", (double) us / G_USEC_PER_SEC)
+                         : hw_cli_format_age (us / 1000);
+}
+
 /* Returns: (transfer full): the duration of a finished command, or else how long the job has been
  * running, or "". */
 static char *
 dup_run_time (const HwCliJob *job)
 {
-  if (job->duration_us == 0)
-    return dup_running_time (job);
-  return job->duration_us < PRECISE_US
-           ? g_strdup_printf ("%.2fs", (double) job->duration_us / G_USEC_PER_SEC)
-           : hw_cli_format_age ((guint64) job->duration_us / 1000);
+  return job->duration_us > 0 ? format_duration ((guint64) job->duration_us)
+                              : dup_running_time (job);
 }
 
 static char *
@@ -99,6 +103,28 @@ static char *
 dup_time (gint64 time_ms)
 {
   return time_ms > 0 ? hw_cli_format_time (time_ms * 1000) : g_strdup ("");
+}
+
+/* Returns: (transfer full): a line for each attempt, and its reason below it. */
+static char *
+dup_history (const HwJobInfo *info)
+{
+  GString *text = g_string_new (NULL);
+
+  for (guint i = 0; info->history != NULL && i < info->history->len; i++)
+    {
+      const HwAttempt *attempt = &g_array_index (info->history, HwAttempt, i);
+      g_autofree char *start = dup_time (attempt->started_ms);
+      g_autofree char *duration = format_duration (attempt->duration_ms * 1000);
+      g_auto (GStrv) lines = g_strsplit (attempt->reason != NULL ? attempt->reason : "", "\n", -1);
+
+      g_string_append_printf (text, "%s%u  %s  %s  %s  %s", i > 0 ? "\n" : "", attempt->attempt,
+                              start, duration, hw_job_status_names[attempt->outcome],
+                              attempt->worker != NULL ? attempt->worker : "");
+      for (char **line = lines; *line != NULL; line++)
+        g_string_append_printf (text, "\n   %s", *line);
+    }
+  return g_string_free (text, FALSE);
 }
 
 void
@@ -134,6 +160,8 @@ hw_cli_job_append_details (GString *out, const HwCliJob *job)
     { _ ("stack"), g_strdup (info->stack) },
     { _ ("result"), info->is_result_expired ? g_strdup (_ ("(no longer kept)"))
                                             : unquote (hw_json_parse (info->result)) },
+    /* A command of `headway run` shows its own tries, which are all in one attempt. */
+    { _ ("history"), hw_cli_job_is_command (job) ? g_strdup ("") : dup_history (info) },
   };
 
   for (gsize i = 0; i < G_N_ELEMENTS (facts); i++)

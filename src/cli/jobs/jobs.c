@@ -19,11 +19,12 @@
 typedef struct
 {
   char **words; /* owned: the bus, then ids; empty for all buses */
-  char *group;  /* owned, nullable, as are the next four */
+  char *group;  /* owned, nullable, as are the next five */
   char **states;
   char **topics;
   char *principal;
   char *last_text;
+  char *since;
   gboolean all;
   gboolean json;
 
@@ -37,7 +38,7 @@ static gboolean
 is_narrowed (const Options *options)
 {
   return options->ids->len > 0 || options->states != NULL || options->topics != NULL ||
-         options->principal != NULL;
+         options->principal != NULL || options->since != NULL;
 }
 
 static int
@@ -150,6 +151,7 @@ check_options (HwCli *cli, gpointer user_data, GError **error)
   Options *options = user_data;
   g_auto (GVariantDict) selector = G_VARIANT_DICT_INIT (NULL);
   g_auto (GStrv) states = hw_cli_split_lists (options->states);
+  g_autofree char *since = NULL;
 
   hw_run_complete_words (cli, &options->words);
   if (options->words[0] != NULL && !hw_cli_parse_ids (options->words + 1, options->ids, error))
@@ -157,6 +159,10 @@ check_options (HwCli *cli, gpointer user_data, GError **error)
   if (!hw_cli_parse_number ("last", options->last_text, HW_UNIT_COUNT, 1, LAST_MAX,
                             &options->n_last, error))
     return FALSE;
+  if (!hw_cli_convert_time ("since", options->since, &since, error))
+    return FALSE;
+  if (since != NULL)
+    g_variant_dict_insert (&selector, "since", "s", since);
   if (options->n_last > 0 && options->ids->len > 0)
     return hw_cli_refuse (error, _ ("expected either ID or --last"));
   for (char **state = states; state != NULL && *state != NULL; state++)
@@ -228,9 +234,12 @@ run (HwCli *cli,
     { "all", 0, 0, G_OPTION_ARG_NONE, &options.all,
       options.is_list ? N_ ("Jobs in every state, finished ones too")
                       : N_ ("All jobs of the bus, or of --group") },
-    /* Only `headway jobs` has --last. For the other commands, NULL ends the array here. */
+    /* Only `headway jobs` has --last and --since. For the other commands, NULL ends the array here.
+     */
     { options.is_list ? "last" : NULL, 'n', 0, G_OPTION_ARG_STRING, &options.last_text,
       N_ ("Only the newest NUMBER jobs"), N_ ("NUMBER") },
+    { "since", 0, 0, G_OPTION_ARG_STRING, &options.since,
+      N_ ("Only jobs that were published, started or ended at or after TIME"), N_ ("TIME") },
     { NULL },
   };
   int status = hw_cli_run (cli, &syntax, entries, argv, &options.words, func);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* `headway scheduled`: lists and cancels scheduled events, or the events that were refused when
- * they became due. */
+/* `headway scheduled`: lists, runs and cancels scheduled events, or the events that were refused
+ * when they became due. */
 #include "config.h"
 
 #include "base/json.h"
@@ -11,9 +11,10 @@
 
 typedef struct
 {
-  char *key;    /* owned, nullable */
-  char *owner;  /* owned, nullable */
-  char **words; /* owned: the bus, if any */
+  char *key;     /* owned, nullable */
+  char *owner;   /* owned, nullable */
+  char *run_key; /* owned, nullable */
+  char **words;  /* owned: the bus, if any */
   gboolean cancel_all;
   gboolean refused;
   gboolean json;
@@ -205,6 +206,29 @@ cancel (HwCli *cli, const char *bus, const Options *options)
   return HW_CLI_EXIT_FAILED;
 }
 
+static int
+run_now (HwCli *cli, const char *bus, const Options *options)
+{
+  g_autoptr (GError) error = NULL;
+  guint64 id =
+    headway_client_run_scheduled (hw_cli_get_client (cli), bus, options->run_key, NULL, &error);
+  g_autofree char *line =
+    g_strdup_printf (options->json ? "{\"id\":%s}" : "%s", HW_CLI_NUMBER (id));
+
+  return error != NULL ? hw_cli_fail (error) : hw_cli_print_line (line);
+}
+
+static int
+act (HwCli *cli, gpointer user_data)
+{
+  const Options *options = user_data;
+
+  if (options->run_key != NULL)
+    return run_now (cli, options->words[0], options);
+  return (options->key != NULL || options->cancel_all ? cancel : list) (cli, options->words[0],
+                                                                        options);
+}
+
 /* An empty key is refused, so that --cancel="$key" with an unset variable does not cancel
  * everything. */
 static gboolean
@@ -212,6 +236,9 @@ check_options (HwCli *cli, gpointer user_data, GError **error)
 {
   const Options *options = user_data;
 
+  if (options->run_key != NULL &&
+      (options->words[0] == NULL || options->key != NULL || options->cancel_all))
+    return hw_cli_refuse (error, _ ("--run requires BUS, without --cancel and --cancel-all"));
   if ((options->key != NULL || options->cancel_all) && options->words[0] == NULL)
     return hw_cli_refuse (error, _ ("--cancel and --cancel-all require BUS"));
   if (options->owner != NULL && (!options->cancel_all || options->refused))
@@ -243,6 +270,8 @@ hw_cli_scheduled (HwCli *cli, char **argv)
   const GOptionEntry entries[] = {
     { "refused", 0, 0, G_OPTION_ARG_NONE, &options.refused,
       N_ ("List or remove the events that were refused when they became due"), NULL },
+    { "run", 0, 0, G_OPTION_ARG_STRING, &options.run_key,
+      N_ ("Publish a copy of the event with this key now, and print its id"), N_ ("KEY") },
     { "cancel", 0, 0, G_OPTION_ARG_STRING, &options.key, N_ ("Cancel the event with this key"),
       N_ ("KEY") },
     { "cancel-all", 0, 0, G_OPTION_ARG_NONE, &options.cancel_all, N_ ("Cancel all listed events") },
@@ -251,13 +280,6 @@ hw_cli_scheduled (HwCli *cli, char **argv)
     { "json", 0, 0, G_OPTION_ARG_NONE, &options.json, N_ ("Print JSON") },
     { NULL },
   };
-  int status = HW_CLI_EXIT_USAGE;
 
-  if (hw_cli_parse (cli, &syntax, entries, argv, &options.words))
-    status =
-      (options.key != NULL || options.cancel_all ? cancel : list) (cli, options.words[0], &options);
-  g_strfreev (options.words);
-  g_free (options.key);
-  g_free (options.owner);
-  return status;
+  return hw_cli_run (cli, &syntax, entries, argv, &options.words, act);
 }

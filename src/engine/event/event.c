@@ -584,12 +584,15 @@ hw_event_new_with_data (const HwEvent *self,
 }
 
 HwEvent *
-hw_event_new_restamped (const HwEvent *self, HwInstant now, gint64 scheduled_ms)
+hw_event_new_restamped (const HwEvent *self,
+                        HwPrincipal *principal,
+                        HwInstant now,
+                        gint64 scheduled_ms)
 {
   HwPublication publication = {
     .topic = hw_event_get_topic (self),
     .type = hw_event_get_type (self),
-    .principal = self->principal,
+    .principal = principal,
     .client = hw_event_get_client (self),
   };
   g_autofree char *due =
@@ -606,6 +609,20 @@ hw_event_new_restamped (const HwEvent *self, HwInstant now, gint64 scheduled_ms)
   event = event_build (&publication, self->flags | (due != NULL ? HW_EVENT_HAS_META : 0), now);
   event->cost = self->cost;
   return event;
+}
+
+char *
+hw_event_dup_traceparent (const HwEvent *self)
+{
+  HwJson meta = { .type = HW_JSON_OBJECT };
+  HwJson value;
+
+  meta.text = hw_event_get_meta (self, &meta.length);
+  if (meta.length < HW_TRACEPARENT_LENGTH || !hw_json_get_member (&meta, "traceparent", &value) ||
+      value.type != HW_JSON_STRING || value.length != HW_TRACEPARENT_LENGTH + 2 ||
+      strspn (value.text + 1, "0123456789abcdef-") != HW_TRACEPARENT_LENGTH)
+    return NULL;
+  return g_strndup (value.text + 1, HW_TRACEPARENT_LENGTH);
 }
 
 /* An older release has let publishers write any value here. */

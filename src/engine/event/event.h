@@ -122,9 +122,17 @@ HwEvent *hw_event_new_with_data (const HwEvent *self,
                                  guint64 cost_max,
                                  GError **error);
 
-/* Copies @self, which has no id, as if it were published at @now. @scheduled_ms: not 0: becomes
- * `_meta.scheduledAt`. Returns: (transfer full). */
-HwEvent *hw_event_new_restamped (const HwEvent *self, HwInstant now, gint64 scheduled_ms);
+/* Copies @self, which has no id, as if @principal had published it at @now. @scheduled_ms: not 0:
+ * becomes `_meta.scheduledAt`. Returns: (transfer full). */
+HwEvent *hw_event_new_restamped (const HwEvent *self,
+                                 HwPrincipal *principal,
+                                 HwInstant now,
+                                 gint64 scheduled_ms);
+
+/* The length of a `traceparent` in version 00 of W3C Trace Context. */
+static constexpr gsize HW_TRACEPARENT_LENGTH = 55;
+/* Returns: (transfer full) (nullable): `_meta.traceparent`, if it has that form. */
+char *hw_event_dup_traceparent (const HwEvent *self);
 
 /* Makes an event that has no id (decision 80). @data: valid JSON. Returns: (transfer full). */
 HwEvent *hw_event_new_synthetic (

@@ -104,7 +104,7 @@ name_record (const HwGroup *self, const HwGroupRecord *record)
                            ? kind->print_key (record)
                            : g_strdup_printf ("%" G_GUINT64_FORMAT, record->number);
 
-  return g_strjoin (" ", self->name, kind->name, key, NULL);
+  return g_strconcat (self->name, *kind->name == '+' ? "" : " ", kind->name, " ", key, NULL);
 }
 
 void

@@ -25,7 +25,7 @@ static const struct
 } sizes[HW_N_COSTS] = {
   [HW_COST_BACKLOG] = { 6 },
   [HW_COST_QUEUES] = { 320, 1, 16, 1 },
-  [HW_COST_JOBS] = { 304, 1, 34, 1 },
+  [HW_COST_JOBS] = { 320, 1, 34, 1 },
   [HW_COST_LEASES] = { 128 },
   [HW_COST_CHUNKS] = { 176, 0, 16, 2 },
   [HW_COST_TEXTS] = { 256, 1, 64, 1 },

@@ -46,11 +46,20 @@ typedef struct _HwCounters
   guint64 n_unreported;         /* lost jobs that no worker has been told of */
   gboolean has_unreported_loss; /* no worker has been told of the latest unknown loss */
   guint64 n_dropped_reports;
+  guint64 n_attempts; /* that have ended in this run, and their time */
+  guint64 attempts_ms;
   guint64 n_unlogged[HW_N_TROUBLES];
   /* The first error of each kind that is not logged yet. */
   char *causes[HW_N_TROUBLES]; /* owned, nullable */
   gint64 next_log_us;
 } HwCounters;
+
+static inline void
+hw_group_count_attempt (HwGroup *self, guint64 duration_ms)
+{
+  self->counters->n_attempts++;
+  self->counters->attempts_ms += duration_ms;
+}
 
 static inline guint64
 hw_group_count (const HwGroup *self, HwJobState state)

@@ -121,9 +121,11 @@ hw_group_set_options (HwGroup *self,
   for (const HwField *field = hw_group_option_fields; field->key != NULL; field++)
     {
       gboolean is_changed = (changed & hw_field_get_bit (field, hw_group_option_fields)) != 0;
+      const HwGroupOptions *source = is_changed ? options : &self->options;
 
-      g_variant_builder_add (&dict, "{sv}", field->key,
-                             hw_field_get (field, is_changed ? options : &self->options, NULL));
+      /* An older release takes a definition with an option that it does not know for damage. */
+      if ((field->flags & HW_FIELD_OMIT_DEFAULT) == 0 || !hw_field_has_default (field, source))
+        g_variant_builder_add (&dict, "{sv}", field->key, hw_field_get (field, source, NULL));
     }
   self->definition = g_variant_ref_sink (g_variant_builder_end (&dict));
   /* Serializing a GVariant moves its strings, so force that before `options` borrows them. */
@@ -148,6 +150,7 @@ hw_group_new (const HwGroup *identity, const HwGroupOptions *options)
   self->changes = HW_PART (HwChanges, .job_ids = g_array_new (FALSE, FALSE, sizeof (guint64)));
   self->setbacks = hw_setbacks_new (identity->is_creating);
   self->counters = g_new0 (HwCounters, 1);
+  self->attempts = HW_PART (HwAttempts, hw_id_tree_new (NULL));
   self->results = HW_PART (HwResults, hw_id_tree_new (NULL));
   self->finished = HW_PART (HwFinished, hw_id_tree_new (g_free));
   self->watches = HW_PART (HwWatches, g_hash_table_new (g_int64_hash, g_int64_equal));
@@ -174,6 +177,24 @@ hw_group_new (const HwGroup *identity, const HwGroupOptions *options)
   return self;
 }
 
+static void
+review_depth (HwGroups *self)
+{
+  guint depth = 0;
+
+  HW_FOR_EACH_GROUP (group, self)
+    if (group->options.lane_depth > 0 && (depth == 0 || group->options.lane_depth < depth))
+      depth = group->options.lane_depth;
+  hw_unfinished_set_depth (&self->unfinished, depth);
+}
+
+void
+hw_group_unlist (HwGroup *self)
+{
+  g_ptr_array_remove (self->groups->list, self);
+  review_depth (self->groups);
+}
+
 void
 hw_group_insert (HwGroup *self)
 {
@@ -183,6 +204,7 @@ hw_group_insert (HwGroup *self)
   while (index < list->len && strcmp (((HwGroup *) list->pdata[index])->name, self->name) < 0)
     index++;
   g_ptr_array_insert (list, (gint) index, self);
+  review_depth (self->groups);
 }
 
 HwGroup *
@@ -212,6 +234,8 @@ hw_group_empty (HwGroup *self, guint n)
         }
       else if (g_tree_nnodes (self->results->by_id) > 0)
         hw_result_remove (hw_tree_peek (self->results->by_id));
+      else if (hw_group_remove_attempts (self))
+        hw_group_charge_attempts (self);
       else if (!hw_group_remove_report (self) && !hw_group_remove_queue (self) &&
                !hw_group_remove_finished (self))
         return TRUE;
@@ -227,11 +251,24 @@ hw_group_free (HwGroup *self)
                            self->reports->waiting,    self->queues->ready[FALSE],
                            self->queues->ready[TRUE], self->queues->backlogs,
                            self->jobs->all,           self->jobs->waiting,
-                           self->jobs->failed };
-  const gpointer parts[] = { self->costs,    self->changes, self->counters, self->results,
-                             self->finished, self->watches, self->reports,  self->workers,
-                             self->queues,   self->jobs,    self->throttle, self->position,
-                             self->takes,    self->stored,  self->name,     self };
+                           self->jobs->failed,        self->attempts->records };
+  const gpointer parts[] = { self->costs,
+                             self->changes,
+                             self->counters,
+                             self->results,
+                             self->finished,
+                             self->watches,
+                             self->reports,
+                             self->workers,
+                             self->queues,
+                             self->jobs,
+                             self->throttle,
+                             self->position,
+                             self->takes,
+                             self->stored,
+                             self->name,
+                             self->attempts,
+                             self };
 
   hw_group_empty (self, G_MAXUINT);
   hw_usage_refund (&self->groups->log->usage, self->owner.account, self->costs->charged);
@@ -321,5 +358,7 @@ hw_group_describe (const HwGroup *self, HwInstant now)
                         .n_shared_queues = self->queues->n_shared,
                         .backlog_bytes =
                           hw_unfinished_get_backlog (&self->groups->unfinished, NULL),
+                        .n_attempts = self->counters->n_attempts,
+                        .attempts_ms = self->counters->attempts_ms,
                         .n_spare_jobs = hw_group_count_spare_jobs (self) };
 }

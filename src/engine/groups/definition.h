@@ -8,6 +8,7 @@
  * the members from `groups` to `reporter`. The group takes over its owner and its reporter. */
 HwGroup *hw_group_new (const HwGroup *identity, const HwGroupOptions *options);
 void hw_group_insert (HwGroup *self);
+void hw_group_unlist (HwGroup *self);
 /* Sets those @options whose bits are in @changed. @reporter: (transfer full) (nullable). */
 void hw_group_set_options (HwGroup *self,
                            const HwGroupOptions *options,

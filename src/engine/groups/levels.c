@@ -223,11 +223,12 @@ hw_job_level_end (HwJobLevel *self, guint64 id, HwJobEnd end)
 }
 
 void
-hw_job_level_cancel (HwJobLevel *self, guint64 id, const char *topic)
+hw_job_level_cancel (HwJobLevel *self, guint64 id, const char *topic, const char *traceparent)
 {
   HwGroup *group = self->queue->group;
   HwOrigin origin = { hw_unfinished_next (&group->groups->unfinished, id).principal, topic };
 
-  hw_group_report (group, &(HwJobFacts){ id, origin }, HW_REPORT_CANCELLED, NULL);
+  hw_group_report (group, &(HwJobFacts){ id, origin, .traceparent = traceparent },
+                   HW_REPORT_CANCELLED, NULL);
   hw_job_level_end (self, id, HW_END_CANCELLED);
 }

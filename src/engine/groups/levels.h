@@ -25,4 +25,4 @@ void hw_job_level_drop (HwJobLevel *self, gboolean is_lost);
 void hw_job_level_end (HwJobLevel *self, guint64 id, HwJobEnd end);
 /* Cancels the job @id in the same way, and reports that. @topic: (nullable) unless the group sends
  * reports. */
-void hw_job_level_cancel (HwJobLevel *self, guint64 id, const char *topic);
+void hw_job_level_cancel (HwJobLevel *self, guint64 id, const char *topic, const char *traceparent);

@@ -237,9 +237,10 @@ void
 hw_job_queue_end_turn (HwJobQueue *self, const HwJobFacts *job, const HwEvent *event)
 {
   HwGroup *group = self->group;
+  char buffer[HW_TOPIC_MAX + 1];
   guint hash = !hw_job_queue_is_own (self) && group->options.max_running_per_queue == 0 &&
                    g_hash_table_size (group->queues->by_name) >= MIXED_QUEUES_MIN
-                 ? g_str_hash (hw_job_queue_get_key (group, hw_origin_of_event (event)))
+                 ? g_str_hash (hw_job_queue_get_key (group, hw_origin_of_event (event), buffer))
                  : 0;
 
   if (ignores_priorities (group))

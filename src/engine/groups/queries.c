@@ -4,6 +4,7 @@
 #include "engine/groups/queries.h"
 
 #include "engine/groups/changes.h"
+#include "engine/groups/purge.h"
 #include "engine/groups/reports.h"
 #include "engine/groups/scan.h"
 #include "engine/groups/setbacks.h"
@@ -48,6 +49,7 @@ info_clear (gpointer data)
   g_free ((char *) self->worker);
   g_free ((char *) self->progress);
   g_free ((char *) self->result);
+  g_clear_pointer (&self->history, g_array_unref);
   g_clear_pointer (&self->event, hw_event_unref);
 }
 
@@ -55,6 +57,7 @@ static void
 detach (HwJobQuery *self)
 {
   move_to (self, NULL);
+  hw_purge_end (self);
   hw_tasks_cancel (self->groups->tasks, &self->timeout);
   for (guint i = 0; i < self->watches->len; i++)
     hw_job_watch_stop (self->watches->pdata[i]);
@@ -87,7 +90,7 @@ end (HwJobQuery *self, const GError *error)
   detach (self);
   self->reply.next = next;
   self->reply.baseline = baseline;
-  if (failure != NULL && self->reply.count > 0)
+  if (failure != NULL && self->reply.count > 0 && self->operation != HW_OPERATION_PURGE)
     g_prefix_error (&failure,
                     "%" G_GUINT64_FORMAT " jobs may have been changed; repeat the request: ",
                     self->reply.count);
@@ -309,8 +312,10 @@ run (HwJobQuery *self, int *work)
 
   if (!hw_query_is_list (self) && !hw_groups_may_slice (self->groups))
     return HW_WALK_PAUSED;
+  if (self->operation == HW_OPERATION_PURGE)
+    step = hw_purge_run (self, work, &error);
   /* A change to a job cannot be undone, so none is made while the disk is known to fail. */
-  if (!hw_query_is_list (self) && self->groups->is_durable && state != HW_STORE_OK)
+  else if (!hw_query_is_list (self) && self->groups->is_durable && state != HW_STORE_OK)
     error =
       hw_error_new_unstored (state, count > 0 ? "no further job is changed" : "no job is changed");
   else if (awaits_reports (self->operation))
@@ -564,7 +569,7 @@ static guint
 count_places (const HwRequest *request, const HwSelection *selection)
 {
   if (selection->wait_us == 0)
-    return (guint) awaits_reports (request->operation);
+    return awaits_reports (request->operation) || request->operation == HW_OPERATION_PURGE;
   if (selection->ids == NULL)
     return 1;
   return 1 + selection->ids->len / IDS_PER_PLACE;

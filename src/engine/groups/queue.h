@@ -111,12 +111,14 @@ gboolean hw_group_compact (HwGroup *self, guint64 next_id);
 /* Frees an idle or pinned queue. FALSE if there is none. */
 gboolean hw_group_remove_queue (HwGroup *self);
 
-/* Returns: the key of @origin in @group, which is its topic or the name of its principal. A queue
- * that is not shared has its key as its name. */
+/* Returns: the key of @origin in @group, which is its topic or a part of that in @buffer, or the
+ * name of its principal. A queue that is not shared has its key as its name. */
 static inline const char *
-hw_job_queue_get_key (const HwGroup *group, HwOrigin origin)
+hw_job_queue_get_key (const HwGroup *group, HwOrigin origin, char buffer[HW_TOPIC_MAX + 1])
 {
-  return group->options.by == HW_BY_TOPIC ? origin.topic : origin.principal->name;
+  return group->options.by == HW_BY_TOPIC
+           ? hw_topic_get_lane (origin.topic, group->options.lane_depth, buffer)
+           : origin.principal->name;
 }
 
 /* Returns: (nullable): the level with the lowest id. */

@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-#define KEEP_US ((guint64) 24 * G_TIME_SPAN_HOUR)
+#define KEEP_SECONDS (24 * 60 * 60)
 
 /* The results of a bus may take its byte limit divided by CAPACITY_DIVISOR. Each result counts as
  * OVERHEAD bytes more than its text. */
@@ -94,6 +94,43 @@ count (HwResult *self, int sign)
                    hw_ranking_measure (&pool->ranking) - before);
 }
 
+void
+hw_group_charge_attempts (HwGroup *group)
+{
+  HwResults *self = group->results;
+  HwResultPool *pool = group->groups->result_pool;
+  gint64 n = g_tree_nnodes (group->attempts->records), bytes = group->attempts->bytes;
+  gint64 growth = bytes + n * OVERHEAD - self->attempt_bytes;
+  gint64 memory = hw_group_measure (group, HW_COST_TEXTS, (guint64) n, (guint64) bytes).memory;
+
+  self->attempt_bytes += growth;
+  self->bytes += (guint64) growth;
+  pool->attempt_bytes += growth;
+  pool->bytes += (guint64) growth;
+  charge (group, memory - self->attempt_memory);
+  self->attempt_memory = memory;
+}
+
+/* These two return whether they have removed any. */
+static gboolean
+remove_attempts (HwGroup *group)
+{
+  if (!hw_group_remove_attempts (group))
+    return FALSE;
+  hw_group_charge_attempts (group);
+  return TRUE;
+}
+
+static gboolean
+expire_attempts (HwGroups *self, gint64 until_ms)
+{
+  HwGroup *group = hw_groups_expire_attempts (self, until_ms);
+
+  if (group != NULL)
+    hw_group_charge_attempts (group);
+  return group != NULL;
+}
+
 static HwGroupRecord *
 add (HwGroup *group, guint64 time_us, const HwJobFacts *job, const char *text, const char *reason)
 {
@@ -109,6 +146,7 @@ add (HwGroup *group, guint64 time_us, const HwJobFacts *job, const char *text, c
   hw_json_copy_line (self->text, text, length);
   *end++ = '\0';
   self->job.origin.topic = end;
+  self->job.traceparent = NULL;
   self->reason = end = g_stpcpy (end, topic) + 1;
   g_stpcpy (end, reason);
   self->job.origin.principal =
@@ -142,13 +180,15 @@ get_capacity (const HwGroups *self)
 }
 
 /* Removes results until the bus has at most @bytes of them. Each time, it removes the oldest result
- * of the largest holder among those whose path begins with the first @n_keys of @path. Returns:
- * whether it has reached @bytes. */
+ * of the largest holder among those whose path begins with the first @n_keys of @path. Without
+ * keys, attempts go first. Returns: whether it has reached @bytes. */
 static gboolean
 evict (HwGroups *self, guint64 bytes, HwRankingPath path, guint n_keys)
 {
   char *id;
 
+  while (self->result_pool->bytes > bytes && n_keys == 0 && expire_attempts (self, G_MAXINT64))
+    continue;
   while (self->result_pool->bytes > bytes &&
          (id = hw_ranking_choose (&self->result_pool->ranking, path, n_keys)) != NULL)
     hw_result_remove ((HwResult *) (gpointer) (id - offsetof (HwResult, job.id)));
@@ -164,16 +204,21 @@ fits (HwGroup *group, HwCost cost, HwPriority priority)
 
 /* Finds room in the budget for a new result of @size, and returns whether there is any. If the
  * budget is short and the group has more than GROUP_BYTES_MIN of results, this deletes as many
- * bytes of the owner's older results on this bus. Failing that, the result may still use the part
- * of the budget that optional state leaves free. */
+ * bytes of the owner's older results on this bus, unless the group's attempts are enough. Failing
+ * that, the result may still use the part of the budget that optional state leaves free. */
 static gboolean
 make_room (HwGroup *group, gsize size)
 {
   HwGroups *groups = group->groups;
   HwCost cost = { hw_group_measure (group, HW_COST_TEXTS, 1, size).memory,
                   .bus_disk = measure_overdraft (group, size + OVERHEAD) };
+  guint64 before = group->results->bytes;
 
-  return fits (group, cost, HW_PRIORITY_OPTIONAL) ||
+  if (fits (group, cost, HW_PRIORITY_OPTIONAL))
+    return TRUE;
+  while (before - group->results->bytes < size + OVERHEAD && remove_attempts (group))
+    continue;
+  return before - group->results->bytes >= size + OVERHEAD ||
          (group->results->bytes > GROUP_BYTES_MIN &&
           evict (groups, groups->result_pool->bytes - size - OVERHEAD, get_path (group, NULL),
                  1)) ||
@@ -212,17 +257,68 @@ is_in_the_way (HwGroup *group)
                 group->results->bytes > GROUP_BYTES_MIN ? HW_PRIORITY_NORMAL : HW_PRIORITY_BACKLOG);
 }
 
+/* Whether the attempts take room that the results or the reasons have a claim to. */
+static gboolean
+has_excess_attempts (const HwGroups *self)
+{
+  const HwResultPool *pool = self->result_pool;
+
+  return MAX (pool->bytes, (guint64) pool->attempt_bytes + self->reason_bytes) >
+         get_capacity (self);
+}
+
+static gboolean
+affords_attempts (HwGroup *group)
+{
+  return fits (group, (HwCost){ .bus_disk = group->results->overdraft > 0 }, HW_PRIORITY_OPTIONAL);
+}
+
+void
+hw_group_add_attempt (HwGroup *self, guint64 id, const HwAttempt *attempt)
+{
+  gint64 before = self->results->attempt_bytes;
+
+  hw_group_put_attempt (self, id, attempt);
+  hw_group_charge_attempts (self);
+  while (self->results->attempt_bytes > before && has_excess_attempts (self->groups) &&
+         expire_attempts (self->groups, G_MAXINT64))
+    continue;
+  while (self->results->attempt_bytes > before && !affords_attempts (self) &&
+         remove_attempts (self))
+    continue;
+}
+
+guint
+hw_groups_remove_results (HwGroups *self, gint64 until_us, guint *budget)
+{
+  guint n = 0;
+  HwResult *oldest;
+
+  for (; *budget > 0 && (oldest = hw_tree_peek (self->result_pool->by_time)) != NULL &&
+         (gint64) oldest->record.number <= until_us;
+       (*budget)--, n++)
+    hw_result_remove (oldest);
+  while (*budget > 0 && expire_attempts (self, until_us / 1000))
+    (*budget)--;
+  return n;
+}
+
 void
 hw_groups_expire_results (HwGroups *self)
 {
   HwResultPool *pool = self->result_pool;
+  guint64 seconds = self->log->options.keep_seconds;
   guint n = HW_SLICE_JOBS;
-  HwResult *oldest;
 
-  for (; n > 0 && (oldest = hw_tree_peek (pool->by_time)) != NULL &&
-         oldest->record.number + KEEP_US <= (guint64) hw_groups_get_time (self).real_us;
-       n--)
-    hw_result_remove (oldest);
+  seconds = seconds > 0 ? MIN (seconds, KEEP_SECONDS) : KEEP_SECONDS;
+  hw_groups_remove_results (self,
+                            hw_groups_get_time (self).real_us - (gint64) seconds * G_USEC_PER_SEC,
+                            &n);
+  while (n > 0 && has_excess_attempts (self) && expire_attempts (self, G_MAXINT64))
+    n--;
+  HW_FOR_EACH_GROUP (group, self)
+    while (n > 0 && !affords_attempts (group) && remove_attempts (group))
+      n--;
   for (; n > 0 && pool->bytes > get_capacity (self); n--)
     evict (self, pool->bytes - 1, (HwRankingPath){ 0 }, 0);
   HW_FOR_EACH_GROUP (group, self)

@@ -5,6 +5,7 @@
 
 #include "base/error.h"
 #include "base/names.h"
+#include "base/timestamp.h"
 #include "base/trees.h"
 #include "base/units.h"
 #include "engine/groups/unfinished.h"
@@ -48,7 +49,7 @@ parse_topics (HwSelection *self, const char *const *patterns, GError **error)
   self->buckets = g_malloc0 (BUCKET_BYTES);
   for (; *patterns != NULL && self->buckets != NULL; patterns++)
     {
-      guint16 bucket = hw_unfinished_get_bucket (*patterns);
+      guint16 bucket = hw_unfinished_get_bucket (*patterns, 0);
 
       self->buckets[bucket / 8] |= 1u << bucket % 8;
       if (strchr (*patterns, '*') != NULL)
@@ -118,8 +119,18 @@ parse_postponed (HwSelection *self, const HwRequest *request, GError **error)
                     "\"postponed\" selects among retrying jobs; give that as the only state");
 }
 
+/* @text: (nullable). */
+static gboolean
+parse_time (const char *name, const char *text, gint64 now_us, gint64 *time_us, GError **error)
+{
+  if (text == NULL || hw_timestamp_parse (text, now_us, NULL, time_us, error))
+    return TRUE;
+  g_prefix_error (error, "invalid value for \"%s\": ", name);
+  return FALSE;
+}
+
 gboolean
-hw_selection_parse (HwSelection *self, const HwRequest *request, GError **error)
+hw_selection_parse (HwSelection *self, const HwRequest *request, gint64 now_us, GError **error)
 {
   guint applicable = get_states (request, &self->states);
   gboolean is_narrowed = request->ids != NULL || request->states != NULL ||
@@ -152,7 +163,9 @@ hw_selection_parse (HwSelection *self, const HwRequest *request, GError **error)
   if (self->is_descending && (request->ids != NULL || request->wait != NULL))
     return HW_REFUSE (error, HW_ERROR_INVALID_OPTION,
                       "the order \"newest\" cannot be combined with ids or \"wait\"");
-  return (request->after == NULL || parse_after (self, request->after, error)) &&
+  return parse_time ("since", request->since, now_us, &self->since_us, error) &&
+         parse_time ("until", request->until, now_us, &self->until_us, error) &&
+         (request->after == NULL || parse_after (self, request->after, error)) &&
          (request->wait == NULL || parse_wait (self, request->wait, error));
 }
 

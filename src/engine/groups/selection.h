@@ -37,11 +37,16 @@ typedef struct
   /* The list first goes on with the job `after_id` in the groups after this one. */
   char *after_group; /* owned, nullable */
   gint64 wait_us;
+  gint64 since_us; /* leaves out the jobs to which nothing has happened since; 0: none */
+  gint64 until_us; /* of a purge; 0: none */
 } HwSelection;
 
 /* @self: must be all zeros, and has to be cleared even after a failure. FALSE with INVALID_OPTION
  * or INVALID_PATTERN. */
-gboolean hw_selection_parse (HwSelection *self, const HwRequest *request, GError **error);
+gboolean hw_selection_parse (HwSelection *self,
+                             const HwRequest *request,
+                             gint64 now_us,
+                             GError **error);
 void hw_selection_clear (HwSelection *self);
 
 static inline gboolean

@@ -80,7 +80,7 @@ hw_group_describe_job (HwGroup *self, HwJobInfo *info)
   info->stack = job->stack;
   info->progress = job->progress;
   info->progress_ms = job->progress != NULL ? job->progress_ms : 0;
-  info->worker = job->worker != NULL ? job->worker->label : NULL;
+  info->worker = hw_job_get_worker_label (job);
   info->is_postponed = job->state == HW_JOB_RETRYING && job->facts.is_postponed;
   info->is_cancelling = job->is_cancelled;
   info->started_ms = job->state == HW_JOB_IN_FLIGHT && !job->has_old_receipt ? job->time_ms : 0;

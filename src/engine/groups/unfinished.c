@@ -74,10 +74,38 @@ hw_unfinished_clear (HwUnfinished *self)
   g_free (self->buckets);
 }
 
-guint16
-hw_unfinished_get_bucket (const char *topic)
+const char *
+hw_topic_get_lane (const char *topic, guint depth, char buffer[HW_TOPIC_MAX + 1])
 {
-  return g_str_hash (topic) % BUCKETS;
+  for (const char *at = topic; depth > 0 && (at = strchr (at, '.')) != NULL; at++)
+    if (--depth == 0)
+      {
+        g_strlcpy (buffer, topic, MIN (at - topic, HW_TOPIC_MAX) + 1);
+        return buffer;
+      }
+  return topic;
+}
+
+guint16
+hw_unfinished_get_bucket (const char *topic, guint depth)
+{
+  char buffer[HW_TOPIC_MAX + 1];
+
+  return g_str_hash (hw_topic_get_lane (topic, depth, buffer)) % BUCKETS;
+}
+
+void
+hw_unfinished_set_depth (HwUnfinished *self, guint depth)
+{
+  self->depth = depth;
+  self->has_had_depth |= depth > 0;
+}
+
+static void
+count_in_bucket (HwUnfinished *self, const Entry *entry, int sign)
+{
+  if (self->buckets != NULL)
+    self->buckets[entry->bucket] += (guint64) (sign * ((gint64) entry->size + 1));
 }
 
 static guint64
@@ -152,7 +180,11 @@ hw_unfinished_ref (HwUnfinished *self, const HwEvent *event)
     }
   if ((chunk->present & get_bit (event->id)) != 0)
     {
-      get_entry (chunk, event->id)->ref_count++;
+      entry = get_entry (chunk, event->id);
+      entry->ref_count++;
+      count_in_bucket (self, entry, -1);
+      entry->bucket = hw_unfinished_get_bucket (hw_event_get_topic (event), self->depth);
+      count_in_bucket (self, entry, 1);
       return FALSE;
     }
   if (count_entries (chunk) == chunk->capacity)
@@ -164,9 +196,8 @@ hw_unfinished_ref (HwUnfinished *self, const HwEvent *event)
   *entry = (Entry){ .size = hw_event_get_size (event),
                     .ref_count = 1,
                     .slot = backlog->slot,
-                    .bucket = hw_unfinished_get_bucket (hw_event_get_topic (event)) };
-  if (self->buckets != NULL)
-    self->buckets[entry->bucket] += hw_event_get_size (event) + 1;
+                    .bucket = hw_unfinished_get_bucket (hw_event_get_topic (event), self->depth) };
+  count_in_bucket (self, entry, 1);
   set_present (self, chunk, chunk->present | get_bit (event->id));
   hw_holdings_set (&self->principals, &backlog->bytes,
                    backlog->bytes.amount + hw_event_get_size (event) + 1);
@@ -187,8 +218,7 @@ hw_unfinished_unref (HwUnfinished *self, guint64 id, gsize *size)
   *size = entry->size;
   if (--entry->ref_count > 0)
     return FALSE;
-  if (self->buckets != NULL)
-    self->buckets[entry->bucket] -= *size + 1;
+  count_in_bucket (self, entry, -1);
   set_present (self, chunk, chunk->present & ~get_bit (id));
   memmove (entry, entry + 1,
            (gsize) (chunk->entries + count_entries (chunk) - entry) * sizeof *entry);

@@ -18,6 +18,8 @@ typedef struct
   GPtrArray *slots;   /* owned */
   GArray *free_slots; /* owned, of guint */
   guint64 *buckets;   /* owned, nullable until it is needed: the backlogs by a hash of the topic */
+  guint depth;        /* the segments of a topic that count for its bucket; 0 for all */
+  gboolean has_had_depth;
   guint64 n_events;
   guint64 n_runs; /* the runs of consecutive ids; a run counts once in each chunk that it touches */
   guint64 bytes;  /* of their envelopes */
@@ -55,7 +57,11 @@ guint64 hw_unfinished_skip_down (const HwUnfinished *self,
 guint64 hw_unfinished_get_backlog (const HwUnfinished *self, const HwPrincipal *principal);
 /* Topics that have the same hash share a bucket. */
 #define HW_UNFINISHED_BUCKETS 4096
-guint16 hw_unfinished_get_bucket (const char *topic);
+guint16 hw_unfinished_get_bucket (const char *topic, guint depth);
+/* An event moves to its new bucket when it gets a further reference. */
+void hw_unfinished_set_depth (HwUnfinished *self, guint depth);
+/* Returns: the first @depth segments of @topic, in @buffer if it has more. @depth: 0 for all. */
+const char *hw_topic_get_lane (const char *topic, guint depth, char buffer[HW_TOPIC_MAX + 1]);
 /* Returns: (transfer none): the backlog of each bucket. */
 const guint64 *hw_unfinished_get_buckets (HwUnfinished *self);
 /* Returns: the bytes of memory that @self takes. */

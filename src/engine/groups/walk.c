@@ -3,6 +3,7 @@
 
 #include "engine/groups/walk.h"
 
+#include "engine/groups/attempts.h"
 #include "engine/groups/costs.h"
 #include "engine/groups/job.h"
 #include "engine/groups/levels.h"
@@ -19,6 +20,9 @@
 
 /* Adding this many bytes to the answer counts as one unit of work. */
 #define BYTES_PER_WORK 256
+
+/* What an attempt takes in an answer, beside its texts. */
+static constexpr gsize ATTEMPT_BYTES = 96;
 
 /* A descending walk skips unfinished events without reading them. SKIPS_PER_WORK of them count as
  * one unit of work, and one step skips at most SKIPS_MAX. */
@@ -233,24 +237,58 @@ get_length (const char *text)
   return text != NULL ? strlen (text) : 0;
 }
 
-/* Adds the current job to the page. @group, @event: (nullable). Returns: FALSE if the page is
- * full. */
+/* Returns: when the job was last published, started or ended, as far as that is known. */
+static gint64
+get_latest_ms (const HwJobInfo *info, const HwEvent *event)
+{
+  gint64 ms = MAX (info->started_ms, info->finished_ms);
+
+  for (guint i = 0; info->history != NULL && i < info->history->len; i++)
+    {
+      const HwAttempt *attempt = &g_array_index (info->history, HwAttempt, i);
+
+      ms = MAX (ms, attempt->started_ms + (gint64) attempt->duration_ms);
+    }
+  return MAX (ms, event != NULL ? hw_event_get_timestamp (event) / 1000 : 0);
+}
+
+/* @history: (nullable). */
+static gsize
+measure_history (const GArray *history)
+{
+  gsize bytes = 0;
+
+  for (guint i = 0; history != NULL && i < history->len; i++)
+    bytes += ATTEMPT_BYTES + get_length (g_array_index (history, HwAttempt, i).worker) +
+             get_length (g_array_index (history, HwAttempt, i).reason);
+  return bytes;
+}
+
+/* Adds the current job to the page, unless it is too old. @group, @event: (nullable). Returns:
+ * FALSE if the page is full. */
 static gboolean
 add_item (HwJobQuery *self, HwGroup *group, HwJobStatus status, HwEvent *event)
 {
-  HwJobInfo info = { self->id, .status = status };
+  g_autoptr (GArray) history =
+    group != NULL ? hw_group_list_attempts (group, self->id, !hw_query_is_tracked (self, group))
+                  : NULL;
+  HwJobInfo info = { self->id, .status = status, .history = history };
   GArray *items = self->reply.items;
 
   if (group != NULL)
     hw_group_describe_job (group, &info);
+  if (get_latest_ms (&info, event) < self->selection.since_us / 1000)
+    return TRUE;
   /* A caller who only tracks its jobs does not get these two members, because they reveal the
    * machines and the code of the workers. */
   if (hw_query_is_tracked (self, group))
     info.worker = info.stack = NULL;
   self->bytes += (event != NULL ? hw_event_get_size (event) : 0) + get_length (info.reason) +
-                 get_length (info.stack) + get_length (info.progress) + get_length (info.result);
+                 get_length (info.stack) + get_length (info.progress) + get_length (info.result) +
+                 measure_history (history);
   if (items->len == self->limit || (items->len > 0 && self->bytes > (gsize) HW_REPLY_BYTES))
     return FALSE;
+  info.history = g_steal_pointer (&history);
   info.group = g_strdup (info.group);
   info.reason = g_strdup (info.reason);
   info.stack = g_strdup (info.stack);
@@ -319,7 +357,8 @@ is_of_other_topic (const HwJobQuery *self, const HwGroup *group)
   if (job != NULL && job->facts.origin.topic != NULL)
     return !hw_selection_has_topic (&self->selection, job->facts.origin.topic);
   event = hw_unfinished_next (&self->groups->unfinished, self->id);
-  return event.id == self->id && !hw_selection_has_bucket (&self->selection, event.bucket);
+  return event.id == self->id && !self->groups->unfinished.has_had_depth &&
+         !hw_selection_has_bucket (&self->selection, event.bucket);
 }
 
 /* Pauses the walk until more reports have been sent, or fails it if they are stuck. Each cancelled
@@ -342,6 +381,7 @@ cancel (HwGroup *group, guint64 id, const HwEvent *event)
   HwJob *job = hw_job_find (group, id);
   HwJobLevel *level = g_tree_lookup (group->queues->backlogs, &id);
   const char *topic = event != NULL ? hw_event_get_topic (event) : NULL;
+  g_autofree char *traceparent = event != NULL ? hw_event_dup_traceparent (event) : NULL;
   guint32 serial = hw_group_begin_cancellation (group);
 
   g_assert (job != NULL || level != NULL || event != NULL);
@@ -353,7 +393,7 @@ cancel (HwGroup *group, guint64 id, const HwEvent *event)
       return;
     }
   hw_group_end_cancellation (group, id, serial);
-  hw_job_level_cancel (level, id, topic);
+  hw_job_level_cancel (level, id, topic, traceparent);
 }
 
 /* The job with the current id in one group, which the walk may select. */

@@ -72,6 +72,11 @@ struct _HwJobQuery
   guint64 n_own_failed; /* the failed ones that the walk has found */
   char *message;        /* owned, nullable: of the verdict */
 
+  /* For purge.c: */
+  guint purge_step;
+  gint64 freed_events;
+  gint64 freed_bytes;
+
   guint limit;
   int page_work; /* what is left of PAGE_WORK in queries.c */
   gsize bytes;

@@ -43,13 +43,15 @@ hw_early_drops_tick (HwLog *log, const HwTasks *tasks, HwInstant now)
   gint64 keep_us = (gint64) log->options.keep_seconds * G_USEC_PER_SEC;
   guint64 first_id, n = 0;
 
-  if (keep_us == 0)
+  if (keep_us == 0 || log->purge.end_id > 0)
     {
       hw_early_drops_skip (self);
       return 0;
     }
   first_id = hw_log_get_first_id (log) > 0 ? hw_log_get_first_id (log) : log->last_id + 1;
+  /* The other machines of a cluster can tell a purge only by the room that it has left. */
   if (self->first_id > 0 && first_id > self->first_id &&
+      (!hw_log_is_in_cluster (log) || log->stored_bytes > log->options.keep_bytes / 4) &&
       age_us + (hw_log_is_in_cluster (log) ? CLUSTER_SLACK_US : 0) < keep_us)
     n = first_id - self->first_id;
   self->count += n;

@@ -301,12 +301,12 @@ hw_log_configure (HwLog *self, const HwBusOptions *options)
 
 /* Timestamps are only roughly in id order, so an expired event of the ring ends all before it. */
 static void
-expire_reserve (HwLog *self)
+expire_reserve (HwLog *self, HwPurge expired)
 {
   const HwEvent *event;
 
-  while ((event = hw_reserve_next (self->reserve, 0)) != NULL &&
-         (event->id <= self->expired_id || hw_event_get_timestamp (event) <= self->expired_us))
+  while ((event = hw_reserve_next (self->reserve, 0)) != NULL && event->id < expired.end_id &&
+         (event->id <= self->expired_id || hw_event_get_timestamp (event) <= expired.until_us))
     {
       self->expired_id = MAX (self->expired_id, event->id);
       hw_reserve_drop_oldest (self->reserve);
@@ -746,24 +746,43 @@ hw_log_set_unstored (HwLog *self)
   self->granted_id = self->last_id;
 }
 
+static void
+expire_ring (HwLog *self, HwPurge expired)
+{
+  HwRing *ring = &self->ring;
+
+  while (ring->length > 0 && ring->first_id < expired.end_id &&
+         hw_event_get_timestamp (ring->events[ring->head]) <= expired.until_us)
+    {
+      self->expired_id = ring->first_id;
+      evict_first (self, FALSE);
+    }
+}
+
+void
+hw_log_set_purge (HwLog *self, HwPurge purge)
+{
+  self->purge = purge;
+  hw_early_drops_skip (&self->early_drops);
+  if (!hw_log_is_durable (self))
+    expire_ring (self, purge);
+  if (self->losses != NULL)
+    expire_reserve (self, purge);
+}
+
 void
 hw_log_expire (HwLog *self, HwInstant now)
 {
   gint64 keep_us = (gint64) self->options.keep_seconds * G_USEC_PER_SEC;
-  HwRing *ring = &self->ring;
 
   if (self->snapshot_notice != NULL &&
       ABS (now.real_us - hw_event_get_timestamp (self->snapshot_notice)) >= G_USEC_PER_SEC)
     g_clear_pointer (&self->snapshot_notice, hw_event_unref);
   self->expired_us = keep_us > 0 ? now.real_us - keep_us : 0;
-  while (keep_us > 0 && ring->length > 0 &&
-         hw_event_get_timestamp (ring->events[ring->head]) <= self->expired_us)
-    {
-      self->expired_id = ring->first_id;
-      evict_first (self, FALSE);
-    }
+  if (keep_us > 0)
+    expire_ring (self, (HwPurge){ G_MAXUINT64, self->expired_us });
   if (keep_us > 0 && self->losses != NULL)
-    expire_reserve (self);
+    expire_reserve (self, (HwPurge){ G_MAXUINT64, self->expired_us });
   if (self->first_id > 0)
     hw_log_set_first (self, self->expired_id + 1);
   /* The database of a cluster tells the size of a history only along with other news. */

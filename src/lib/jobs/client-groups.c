@@ -82,11 +82,11 @@ to_jobs (GVariant *result)
  * @error: return location for an error
  *
  * Creates a consumer group, or changes the given options of an existing one. The options `topics`
- * and `types` (`as`), `by` (`s`) and `ordered` and `newest-only` (`b`) are fixed when the group is
- * created, and a different value is an error. `from` (`s`) is ignored for an existing group.
- * `attempts` and `retry-ms` (`u`) can change, and since 0.3 so can `paused` (`b`), `max-running`,
- * `max-running-per-queue` and `timeout-ms` (`u`), and `rate` and `report-to` (`s`). An empty list
- * counts as not given. A [class@Headway.Worker] creates its group by itself.
+ * and `types` (`as`), `by` (`s`), `lane-depth` (`u`), and `ordered` and `newest-only` (`b`) are
+ * fixed when the group is created, and a different value is an error. `from` (`s`) is ignored for
+ * an existing group. `attempts` and `retry-ms` (`u`) can change, and since 0.3 so can `paused`
+ * (`b`), `max-running`, `max-running-per-queue` and `timeout-ms` (`u`), and `rate` and `report-to`
+ * (`s`). An empty list counts as not given. A [class@Headway.Worker] creates its group by itself.
  *
  * Returns: (transfer full): the group, as from [method@Headway.Client.describe_group]
  *

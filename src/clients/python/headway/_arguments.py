@@ -153,7 +153,7 @@ def to_timestamp(name: str, moment: Any) -> float:
     raise TypeError(f"{name} is {moment!r}; expected a datetime, or seconds since 1970")
 
 
-def _to_time_parameter(name: str, moment: Moment) -> str | None:
+def to_time_parameter(name: str, moment: Moment) -> str | None:
     if moment is None or isinstance(moment, str):
         return moment
     if isinstance(moment, datetime.timedelta):
@@ -179,8 +179,8 @@ def selection(
     return {
         "topic": topics,
         "types": names and ",".join(names),
-        "since": _to_time_parameter("since", since),
-        "until": _to_time_parameter("until", until),
+        "since": to_time_parameter("since", since),
+        "until": to_time_parameter("until", until),
         "values": check_flag("values", values),
         "fair": check_flag("fair", fair),
         **{name: to_whole(count) for name, count in counts.items()},

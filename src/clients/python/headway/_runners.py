@@ -60,8 +60,9 @@ def _format_coroutine(coroutine: Any) -> str:
 
 def _log_abandonment(job: Job, stack: str) -> None:
     log.error(
-        "the handler of job %d is abandoned, because it goes on %d s after the job was cancelled, timed out or lost its lease; "
+        "%s: the handler of job %d is abandoned, because it goes on %d s after the job was cancelled, timed out or lost its lease; "
         "it is at:\n%s",
+        job._label,
         job.id,
         ABANDON_AFTER,
         stack.rstrip(),
@@ -187,7 +188,8 @@ class Tasks:
         awaited = self.awaited.get(job)
         if getattr(awaited, "cr_running", False):
             log.error(
-                "the handler of job %d blocks the event loop, so no other job can run; it is at:\n%s",
+                "%s: the handler of job %d blocks the event loop, so no other job can run; it is at:\n%s",
+                job._label,
                 job.id,
                 _format_thread(self.thread).rstrip(),
             )

@@ -178,8 +178,10 @@ class Taker:
                 group.name,
                 group.bus,
             )
+        source = f"bus {group.bus}, group {group.name}"
         jobs = [
-            Job(to_event(job["event"]), job["attempt"], job["receipt"]) for job in answer["jobs"]
+            Job(to_event(job["event"]), job["attempt"], job["receipt"], _source=source)
+            for job in answer["jobs"]
         ]
         if jobs:
             self.on_jobs()

@@ -11,6 +11,7 @@ const METHODS = {
         delete_group: 2, list_failed: 3, retry_failed: 4, discard_failed: 4, call_manager: 2,
         schedule: 2, list_scheduled: 1, cancel_scheduled: 2, list_refused: 2, discard_refused: 2,
         change_group: 3, list_jobs: 2, wait_for_jobs: 3, cancel_jobs: 2, retry_jobs: 2, cancel_scheduled_of: 2,
+        purge: 2, run_scheduled: 2,
     },
     Subscription: {next: 0},
     Publisher: {send_event: 1, flush: 0},

@@ -1,0 +1,88 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "store/spare.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <glib/gstdio.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#define SPARE_FILE "spare"
+
+/* The write-ahead log of a deletion needs about half of this. Smaller databases get no such file,
+ * which would more than double their size. */
+static constexpr gint64 SPARE_BYTES = 8 * 1024 * 1024;
+
+void
+hw_spare_init (HwSpare *self, const HwFolder *folder)
+{
+  struct stat status;
+
+  self->folder_fd = folder->fd;
+  self->size = fstatat (folder->fd, SPARE_FILE, &status, 0) == 0 ? status.st_size : -1;
+}
+
+gboolean
+hw_spare_is_spent (const HwSpare *self)
+{
+  return self->size >= 0 && self->size < SPARE_BYTES;
+}
+
+/* Gives the file the @size 0 or SPARE_BYTES. Returns: 0, or the number of the error. */
+static int
+resize (HwSpare *self, gint64 size)
+{
+  int fd = openat (self->folder_fd, SPARE_FILE, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+  int code;
+
+  if (fd < 0)
+    return errno;
+  code = size > 0 ? posix_fallocate (fd, 0, size) : 0;
+  self->size = code == 0 ? size : 0;
+  /* A failed allocation can keep a part of the space. Some file systems free blocks only when they
+   * commit their journal. */
+  if (self->size == 0 && ftruncate (fd, 0) == 0)
+    fsync (fd);
+  g_close (fd, NULL);
+  return code;
+}
+
+/* The store goes on without the file for the rest of this run. */
+static void
+abandon (HwSpare *self)
+{
+  unlinkat (self->folder_fd, SPARE_FILE, 0);
+  self->size = SPARE_BYTES;
+}
+
+gboolean
+hw_spare_refill (HwSpare *self)
+{
+  int code = resize (self, SPARE_BYTES);
+
+  if (code == ENOSPC || code == EDQUOT)
+    return FALSE;
+  if (code != 0)
+    abandon (self);
+  return TRUE;
+}
+
+void
+hw_spare_ensure (HwSpare *self, guint64 used_bytes)
+{
+  struct statvfs space;
+
+  /* A quota can leave less room than the file system reports. */
+  if (self->size < 0 && used_bytes >= SPARE_BYTES && fstatvfs (self->folder_fd, &space) == 0 &&
+      space.f_bavail * space.f_frsize >= 2 * SPARE_BYTES && resize (self, SPARE_BYTES) != 0)
+    abandon (self);
+}
+
+gboolean
+hw_spare_give_up (HwSpare *self)
+{
+  return self->size > 0 && faccessat (self->folder_fd, SPARE_FILE, F_OK, 0) == 0 &&
+         resize (self, 0) == 0;
+}
