@@ -32,7 +32,7 @@ purge (HwCli *cli, gpointer user_data)
   g_autoptr (GVariant) freed = NULL;
   g_autofree char *size = NULL;
   g_autofree char *line = NULL;
-  guint64 n_events, n_results, bytes;
+  guint64 n_events, n_results, bytes, stop_id;
 
   if (!options->yes && !hw_cli_confirm_purge (options->words[0]))
     return HW_CLI_EXIT_FAILED;
@@ -43,11 +43,20 @@ purge (HwCli *cli, gpointer user_data)
   n_events = hw_cli_dbus_get_number (freed, "events");
   n_results = hw_cli_dbus_get_number (freed, "results");
   bytes = hw_cli_dbus_get_number (freed, "bytes");
-  size = options->json ? g_strdup (HW_CLI_NUMBER (bytes))
-                       : g_format_size_full (bytes, G_FORMAT_SIZE_IEC_UNITS);
-  line = g_strdup_printf (options->json ? "{\"events\":%s,\"results\":%s,\"bytes\":%s}"
-                                        : _ ("deleted events: %s, deleted results: %s, freed: %s"),
-                          HW_CLI_NUMBER (n_events), HW_CLI_NUMBER (n_results), size);
+  stop_id = hw_cli_dbus_get_number (freed, "stopped-at");
+  size = g_format_size_full (bytes, G_FORMAT_SIZE_IEC_UNITS);
+  if (stop_id > 0)
+    hw_cli_say (_ ("the history from event %s on stays, because that event is an unfinished or "
+                   "failed job, or no group has taken it"),
+                HW_CLI_NUMBER (stop_id));
+  if (options->json)
+    line = g_strdup_printf ("{\"events\":%s,\"results\":%s,\"bytes\":%s%s%s}",
+                            HW_CLI_NUMBER (n_events), HW_CLI_NUMBER (n_results),
+                            HW_CLI_NUMBER (bytes), stop_id > 0 ? ",\"stoppedAt\":" : "",
+                            stop_id > 0 ? HW_CLI_NUMBER (stop_id) : "");
+  else
+    line = g_strdup_printf (_ ("deleted events: %s, deleted results: %s, freed: %s"),
+                            HW_CLI_NUMBER (n_events), HW_CLI_NUMBER (n_results), size);
   return hw_cli_print_line (line);
 }
 

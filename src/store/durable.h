@@ -27,8 +27,9 @@ typedef struct
   gint64 next_warning_us; /* that the file is full */
   HwTurns turns;
   GQueue writing;       /* HwTurnsEntry (owned): in the transaction that is under way */
-  gboolean lacks_index; /* see HwTransaction, also for the next */
+  gboolean lacks_index; /* see HwTransaction, also for the next two */
   gboolean lacks_spare;
+  gboolean can_delete;
   guint64 used_bytes; /* of the database; 0 until a commit has succeeded */
   double inflation;   /* how much more that is than the logs are estimated to take */
 } HwDurable;
@@ -69,7 +70,7 @@ void hw_durable_review_reserves (HwDurable *self);
 /* Whether @log has more than its keep-bytes, which takes further transactions to trim. */
 gboolean hw_durable_is_trimming (HwDurable *self, HwLog *log);
 
-/* Puts waiting batches and due deletions into @transaction, and completes its `frees_space`. */
+/* Puts waiting batches and due deletions into @transaction. */
 void hw_durable_fill (HwDurable *self, HwTransaction *transaction, const HwBudget *budget);
 /* Returns: (transfer none): the part of @log in @transaction, which is being filled. */
 HwPart *hw_durable_get_part (HwDurable *self, HwLog *log, HwTransaction *transaction);

@@ -11,9 +11,10 @@
 
 #define SPARE_FILE "spare"
 
-/* The write-ahead log of a deletion needs about half of this. Smaller databases get no such file,
- * which would more than double their size. */
-static constexpr gint64 SPARE_BYTES = 8 * 1024 * 1024;
+/* What the write-ahead log of a deletion needs. */
+static constexpr gint64 NEEDED_BYTES = 4 * 1024 * 1024;
+/* Smaller databases get no such file, which would more than double their size. */
+static constexpr gint64 SPARE_BYTES = 2 * NEEDED_BYTES;
 
 void
 hw_spare_init (HwSpare *self, const HwFolder *folder)
@@ -27,10 +28,10 @@ hw_spare_init (HwSpare *self, const HwFolder *folder)
 gboolean
 hw_spare_is_spent (const HwSpare *self)
 {
-  return self->size >= 0 && self->size < SPARE_BYTES;
+  return self->size >= 0 && self->size < NEEDED_BYTES;
 }
 
-/* Gives the file the @size 0 or SPARE_BYTES. Returns: 0, or the number of the error. */
+/* Gives the file @size, or else empties it. Returns: 0, or the number of the error. */
 static int
 resize (HwSpare *self, gint64 size)
 {
@@ -60,7 +61,7 @@ abandon (HwSpare *self)
 gboolean
 hw_spare_refill (HwSpare *self)
 {
-  int code = resize (self, SPARE_BYTES);
+  int code = resize (self, NEEDED_BYTES);
 
   if (code == ENOSPC || code == EDQUOT)
     return FALSE;
@@ -69,20 +70,32 @@ hw_spare_refill (HwSpare *self)
   return TRUE;
 }
 
-void
-hw_spare_ensure (HwSpare *self, guint64 used_bytes)
+static gboolean
+has_free (const HwSpare *self, guint64 bytes)
 {
   struct statvfs space;
 
+  return fstatvfs (self->folder_fd, &space) == 0 && space.f_bavail * space.f_frsize >= bytes;
+}
+
+void
+hw_spare_ensure (HwSpare *self, guint64 used_bytes)
+{
   /* A quota can leave less room than the file system reports. */
-  if (self->size < 0 && used_bytes >= SPARE_BYTES && fstatvfs (self->folder_fd, &space) == 0 &&
-      space.f_bavail * space.f_frsize >= 2 * SPARE_BYTES && resize (self, SPARE_BYTES) != 0)
+  if (self->size < SPARE_BYTES && (self->size >= 0 || used_bytes >= SPARE_BYTES) &&
+      has_free (self, 2 * SPARE_BYTES) && resize (self, SPARE_BYTES) != 0)
     abandon (self);
+}
+
+gboolean
+hw_spare_can_help (const HwSpare *self)
+{
+  return faccessat (self->folder_fd, SPARE_FILE, F_OK, 0) == 0 &&
+         (self->size > 0 || has_free (self, NEEDED_BYTES / 4));
 }
 
 gboolean
 hw_spare_give_up (HwSpare *self)
 {
-  return self->size > 0 && faccessat (self->folder_fd, SPARE_FILE, F_OK, 0) == 0 &&
-         resize (self, 0) == 0;
+  return self->size > 0 && hw_spare_can_help (self) && resize (self, 0) == 0;
 }

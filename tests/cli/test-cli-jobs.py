@@ -188,16 +188,26 @@ class Jobs(JobCase):
         )
         self.assertRegex(
             self.run_headway("jobs", "b", "1")[0],
-            r"(?s)history: +1  \S+  [\d.]+s  failed  .*disk full\s+2  \S+  [\d.]+s  done  ",
+            r"(?s)history +1  \S+  [\d.]+s  failed  .*disk full\s+2  \S+  [\d.]+s  done  ",
         )
         (job,) = self.jobs("--all", "--since=1h")
         self.assertEqual([each["outcome"] for each in job["history"]], ["failed", "done"])
-        self.assertEqual(self.jobs("--all", f"--since=@{int(time.time()) + 60}"), [])
+        self.assertEqual(self.jobs("--all", "--since=0s"), [])
+        for command in ("jobs", "b", "--since"), ("purge", "b", "--until"):
+            later = f"@{int(time.time()) + 600}"
+            self.assertIn("in the future", self.run_headway(*command, later, status=2)[1])
         self.assertRegex(self.run_headway("purge", "b", "--until=1h")[0], "^deleted events: 0,")
         freed = json.loads(self.run_headway("purge", "b", "--json")[0])
         self.assertEqual((freed["events"], freed["results"]), (1, 1))
         self.assertNotIn("history", self.jobs("1")[0])
         self.assertIn("missing", self.run_headway("purge", "missing", status=1)[1])
+
+    def test_purge_says_where_it_has_stopped(self):
+        self.run_headway("create", "b", "--queue")
+        self.publish(2)
+        out, err = self.run_headway("purge", "b", "--json")
+        self.assertEqual(json.loads(out), {"events": 0, "results": 0, "bytes": 0, "stoppedAt": 1})
+        self.assertIn("from event 1 on stays", err)
 
     def test_purge_asks_at_a_terminal(self):
         self.run_headway("pub", "b", "t", "1")

@@ -50,7 +50,7 @@ class Scheduled(Case):
         self.assertEqual(self.run_headway("scheduled", "b", "--run=k", "--json")[0], '{"id":2}\n')
         self.assertEqual(self.run_headway("log", "b", "--data")[0], "7\n7\n")
         self.assertEqual(self.scheduled(), before)
-        self.assertIn("no such", self.run_headway("scheduled", "b", "--run=x", status=1)[1])
+        self.assertIn('event "x"', self.run_headway("scheduled", "b", "--run=x", status=1)[1])
         self.run_headway("scheduled", "b", "--run=k", "--cancel-all", status=2)
 
     def test_every(self):

@@ -641,13 +641,16 @@ class MixedTest(ExpiryCase):
         new.call("PUT", "/groups/g", {}, 201)
         new.post({}, {}, {})
         done, failed = new.call("POST", "/groups/g/take", {"max": 2})["jobs"]
-        new.call("POST", "/groups/g/ack", {"receipts": [done["receipt"]], "result": 1})
-        new.call("POST", "/groups/g/nack", {"receipts": [failed["receipt"]], "retry": False})
+        new.call("POST", "/groups/g/ack", {"receipts": [done["receipt"]], "result": 1}, 204)
+        new.call("POST", "/groups/g/nack", {"receipts": [failed["receipt"]], "retry": False}, 204)
         new.call("POST", "/purge", {})
         old = self.old_machine().join()
         new.stop()
         wait_until(lambda: old.call("GET").get("leader") == "old", "the old leader")
-        old.shell("headway retry jobs --all && headway work jobs g --until-empty -- true")
+        old.call("POST", "/jobs/retry", {"all": True})
+        for _ in range(2):
+            (job,) = old.call("POST", "/groups/g/take", {"waitMs": 20_000})["jobs"]
+            old.call("POST", "/groups/g/ack", {"receipts": [job["receipt"]]}, 204)
         group = old.call("GET", "/groups/g")
         self.assertEqual([group[key] for key in ("done", "lost", "lostUnknown")], [3, 0, False])
         self.assertNotIn("damage", old.daemon.errors())

@@ -76,7 +76,8 @@ class DiskTest(Case):
         for _ in range(2):
             self.assert_refused("Unavailable", client.bus, *call)
         self.be("well")
-        self.assert_refused("Denied", client.publish, "orders")
+        with self.assertRaisesRegex(Refused, "handler_gone"):
+            client.publish("orders")
         client.bus(*call)
         self.assertEqual([handler["state"] for handler in client.bus("orders", "ListHandlers")[0]], ["ready"])
 
@@ -251,7 +252,7 @@ class DiskTest(Case):
         for bus, (method, signature, *values) in calls.items():
             client.connection.call(NAME, path_of_bus(bus), BUS, method, GLib.Variant(signature, tuple(values)), None, 0, -1, None, None)
         for bus in "orders", *calls:
-            client.bus(bus, "Close")
+            client.connection.call(NAME, path_of_bus(bus), BUS, "Close", None, None, 0, -1, None, None)
         client.stay()
         daemon.kill(signal.SIGTERM)
         with contextlib.suppress(Refused):

@@ -96,6 +96,14 @@ class AttemptTest(JobsCase):
         (job,) = self.jobs("id=1")
         self.assertEqual((job["result"], job.get("history")), ("kept", None))
 
+    def test_those_of_failed_jobs_go_last_when_memory_is_short(self):
+        self.begin_jobs("a", {**QUEUE, "keepBytes": 1024 * MIB}, {"memory_max_bytes": 16 * MIB})
+        self.settle(G, "nack", self.take(G), reason="stays", retry=False)
+        while self.counts(G).get("done", 0) < 2 or self.history(2, "reason"):
+            self.publish("a" * 1000)
+            self.settle(G, "ack", self.take(G, 1000, worker="w" * 60))
+        self.assertEqual(self.history(1, "reason"), [("stays",)])
+
     def test_keep_seconds_ends_results_and_attempts_but_not_those_of_failed_jobs(self):
         self.begin_jobs("aa", {**QUEUE, "keepSeconds": 1})
         done, failed = self.take(G, 2)
@@ -217,7 +225,7 @@ class RunScheduledTest(JobsCase):
         self.begin_jobs([])
         status, answer = self.run_now()
         self.assertEqual(status, 404)
-        self.assertIn("no such scheduled event", answer["error"])
+        self.assertIn("night", answer["error"])
 
     def test_the_event_of_another_owner_needs_manage_and_runs_as_the_caller(self):
         self.begin_jobs([])

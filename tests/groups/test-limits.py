@@ -293,11 +293,12 @@ class StoreTest(LimitsCase):
             self.settle(group, "ack", [retrying[name]])
             self.call("POST", f"{group}/failed/discard", {"all": True})
             self.assert_counts(group, done=2, cancelled=1)
-        # The next cleanup is 20 s away, and a restart brings it forward.
+        # The next cleanup is 20 s away, and a restart brings it forward. The reason stays with the
+        # attempts of its job.
         if not IS_LONG:
             self.restart()
         wait_until(
-            lambda: not re.search(b"<(failed|retrying|waiting|reason)>", self.database()),
+            lambda: not re.search(b"<(failed|retrying|waiting)>", self.database()),
             "the erasing of the jobs",
         )
 

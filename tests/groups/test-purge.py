@@ -44,10 +44,24 @@ class PurgeTest(PurgeCase):
     def test_a_queue_without_a_group_keeps_everything(self):
         self.begin()
         self.call("PUT", "b", QUEUE)
-        self.publish("aaa")
-        self.assertEqual(self.purge()["events"], 0)
-        self.call("PUT", G, {})
-        self.assertEqual(self.work_off(G), 3)
+        self.publish("abab")
+        self.assertEqual(self.purge(), {"events": 0, "results": 0, "bytes": 0, "stoppedAt": 1})
+        for topic in "ab":
+            self.call("PUT", f"b/groups/{topic}", {"topics": [topic]})
+            self.assertEqual(self.work_off(f"b/groups/{topic}"), 2)
+            self.purge()
+
+    def test_a_job_that_ends_after_a_purge_is_done_and_belongs_only_to_its_group(self):
+        self.begin_jobs([], QUEUE)
+        self.call("PUT", "b/groups/other", {"topics": ["other"]})
+        self.publish("a")
+        self.purge()
+        self.work_off(G)
+        self.restart()
+        for query in "id=1", "state=done&topic=a":
+            self.assertEqual(
+                [(job["group"], job["state"]) for job in self.jobs(query)], [("g", "done")]
+            )
 
     def test_a_job_stays_until_every_group_has_done_it(self):
         self.begin_jobs([])
@@ -183,7 +197,7 @@ class FullDiskTest(PurgeCase):
     def assert_recovers(self):
         for _ in range(8):
             self.call("POST", "other/events", event(500_000))
-        self.assertEqual((self.state / "spare").stat().st_size, 8 * MIB)
+        self.assertGreaterEqual((self.state / "spare").stat().st_size, 4 * MIB)
         self.restart(is_crash=True)
         self.assertEqual(len(self.log("other")), 9)
 
@@ -199,6 +213,38 @@ class FullDiskTest(PurgeCase):
     def test_a_smaller_keep_bytes(self):
         self.call("PATCH", "b", {"keepBytes": MIB})
         self.assert_recovers()
+
+    def test_retention_leaves_the_spare_file_to_the_operator(self):
+        os.truncate(self.state / "filler", (self.state / "filler").stat().st_size - MIB)
+        self.call("PATCH", "other", {"keepSeconds": 1})
+        self.fill()
+        time.sleep(3)
+        self.fill()
+        self.assertEqual(self.purge()["events"], 40)
+
+    def test_outcomes_are_stored_while_publishes_are_refused(self):
+        os.truncate(self.state / "filler", (self.state / "filler").stat().st_size - MIB)
+        self.call("PUT", "other/groups/g", {})
+        self.assert_clean(self.daemon)
+        (self.state / "spare").write_bytes(b"")
+        self.fill()
+        os.truncate(self.state / "filler", (self.state / "filler").stat().st_size - 2 * MIB)
+        self.start_daemon()
+        self.assertEqual(self.work_off("other/groups/g"), 1)
+        self.assertEqual(self.ask("POST", "other/events", event(1))[0], 503)
+        self.restart()
+        self.assert_counts("other/groups/g", done=1)
+
+    def test_a_close_is_refused_without_the_spare_file(self):
+        (self.state / "spare").unlink()
+        self.fill()
+        self.assertEqual(self.ask("POST", "b/events", [event(900_000)] * 6)[0], 503)
+        self.assertIn("was not closed", self.ask("DELETE", "b")[1]["error"])
+        self.call("GET", "b")
+
+    def test_a_close_after_a_refused_publish(self):
+        self.assertEqual(self.ask("POST", "b/events", [event(900_000)] * 6)[0], 503)
+        self.test_close()
 
     def test_a_start_after_a_crash_leaves_the_room_to_a_purge(self):
         self.daemon.stop(9)

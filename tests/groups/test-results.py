@@ -174,8 +174,13 @@ class ReportTest(JobsCase):
         self.cancel(all=True)
         self.reports()
         principal = job["event"]["principal"]
+        reports = self.pages("r/log", "events")
         self.assertEqual(
-            [(each["type"], each["topic"], each["data"]) for each in self.pages("r/log", "events")],
+            [each["type"] for each in reports if each["data"].pop("durationMs", None) is not None],
+            ["job_retrying", "job_done", "job_failed"],
+        )
+        self.assertEqual(
+            [(each["type"], each["topic"], each["data"]) for each in reports],
             [
                 (
                     kind,

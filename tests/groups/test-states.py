@@ -25,8 +25,8 @@ class ListTest(JobsCase):
         self.assertEqual(
             [set(job) - {"id", "group", "state", "event"} for job in self.jobs()],
             [
-                {"attempts", "reason", "finishedAt"},
-                {"attempts", "retryAt"},
+                {"attempts", "reason", "finishedAt", "history"},
+                {"attempts", "retryAt", "history"},
                 {"attempts", "worker", "startedAt"},
                 set(),
             ],
@@ -63,6 +63,8 @@ class ListTest(JobsCase):
         self.begin_jobs("a", {"ringSize": 10, "ringMaxBytes": 16_384})
         self.work_off(G)
         self.publish("a" * 200, 100)
+        self.assertEqual(self.states(1), ["done"])
+        self.call("POST", "b/purge", {})
         self.assertEqual(set(self.states(*range(1, 202))), {"unknown", "waiting"})
         self.assertEqual(self.states(*range(2, 202)).count("unknown"), self.counts(G)["lost"])
 
@@ -220,10 +222,8 @@ class WaitTest(JobsCase):
         answer = self.start_waiting("id=1")
         wait_until(lambda: self.call("GET", "b")["storeBytes"] == 0, "retention")
         self.work_off(G)
-        self.assertEqual(
-            (answer()["jobs"], self.states(1)),
-            ([{"id": 1, "group": "g", "state": "done"}], ["unknown"]),
-        )
+        self.assertEqual([job["state"] for job in answer()["jobs"]], ["done"])
+        wait_until(lambda: self.states(1) == ["unknown"], "the end of keep-seconds")
 
     def test_one_token_gets_half_of_the_places(self):
         self.begin_jobs("a" * 1024)
@@ -350,19 +350,21 @@ class TrackTest(JobsCase):
         self.assertEqual((page["finished"], [job["id"] for job in page["jobs"]]), (True, [1, 4]))
 
     def test_results_stay_with_their_principal_when_the_events_are_gone(self):
-        self.begin_tracking({**QUEUE, "keepSeconds": 1})
+        self.begin_tracking()
+        self.call("POST", "b/purge", {})
         self.call("POST", f"{G}/ack", {"results": {job["receipt"]: 0 for job in self.take(G, 4)}})
-        wait_until(lambda: self.call("GET", "b")["storeBytes"] == 0, "retention")
+        wait_until(lambda: self.call("GET", "b")["storeBytes"] == 0, "the deletion")
         self.restart()
         self.assertEqual(
             (self.ids("id=1&id=2&id=3&id=4"), self.ids("state=done")), ([1, 4], [1, 4])
         )
 
     def test_a_later_token_of_the_same_name_gets_no_jobs_but_a_renewed_one_does(self):
-        self.begin_tracking({**QUEUE, "keepSeconds": 1})
+        self.begin_tracking()
+        self.call("POST", "b/purge", {})
         self.settle(G, "ack", self.take(G), result=1)
         self.mine = self.call("POST", "/tokens/mine/renew")["token"]
-        wait_until(lambda: "event" not in self.jobs("id=1")[0], "retention")
+        wait_until(lambda: "event" not in self.jobs("id=1")[0], "the deletion")
         self.restart()
         self.assertEqual(self.ids("id=1&id=4"), [1, 4])
         self.call("DELETE", "/tokens/mine")

@@ -705,7 +705,7 @@ def selected_jobs(run, client):
     def read(jobs):
         return [
             {
-                key: key.endswith("-at") or key in ("worker", "event") or value
+                key: key.endswith("-at") or key in ("worker", "event", "history") or value
                 for key, value in job.items()
             }
             for job in jobs.unpack()
@@ -847,7 +847,8 @@ def recurring(run, client):
         ("k", 400 * DAY_MS),
     ):
         client.schedule("b", event(key=key, every_ms=every_ms))
-        client.run_scheduled("b", key)
+        client.run_scheduled("b", key or "missing")
+    assert client.purge("b", "1h")["events"] == 0
     assert [(each.key, each.every_ms, each.reason) for each in client.list_scheduled("b")] == [
         ("k", DAY_MS, None)
     ]

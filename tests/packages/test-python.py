@@ -161,7 +161,7 @@ class Calls(Case):
     def test_running_a_scheduled_event_and_purging(self):
         self.client.schedule("b", "t", 1, delay=HOUR, key="a+b")
         self.assertEqual(self.client.run_scheduled("b", "a+b"), 1)
-        self.assertEqual(self.client.list_jobs("b", since=HOUR), [])
+        self.assertEqual([job["id"] for job in self.client.list_jobs("b", since=HOUR)], [1])
         self.assertEqual(self.client.purge("b", until=HOUR)["events"], 0)
         self.assertEqual(self.client.purge("b")["events"], 1)
 

@@ -72,7 +72,7 @@ class Tracing(rig.Case):
         publisher = self.trace(
             "publish.mjs",
             HEADWAY_ADDRESS=self.daemon.addresses["http"],
-            HEADWAY_TOKEN=self.daemon.token("web", ["publish photos"]),
+            HEADWAY_TOKEN=self.daemon.token("web", "publish photos"),
         )
         self.assertEqual(publisher.wait_exit(), 0, publisher.err)
         worker = self.trace("worker.mjs")

@@ -236,9 +236,9 @@ check_options (HwCli *cli, gpointer user_data, GError **error)
 {
   const Options *options = user_data;
 
-  if (options->run_key != NULL &&
-      (options->words[0] == NULL || options->key != NULL || options->cancel_all))
-    return hw_cli_refuse (error, _ ("--run requires BUS, without --cancel and --cancel-all"));
+  if (options->run_key != NULL && (options->words[0] == NULL || options->key != NULL ||
+                                   options->cancel_all || options->refused))
+    return hw_cli_refuse (error, _ ("--run requires BUS, and no option but --json"));
   if ((options->key != NULL || options->cancel_all) && options->words[0] == NULL)
     return hw_cli_refuse (error, _ ("--cancel and --cancel-all require BUS"));
   if (options->owner != NULL && (!options->cancel_all || options->refused))

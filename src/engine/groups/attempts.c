@@ -11,6 +11,8 @@ static constexpr guint KEPT_MAX = 8;
 /* A shared record of so many ids is about as large as a page of the database. */
 static constexpr guint64 SHARED_IDS = 64;
 static constexpr gint64 UNFINISHED = G_MAXINT64;
+/* Sorts the records of unfinished jobs last, so that a group gives them up last. */
+static constexpr guint64 UNFINISHED_BIT = (guint64) 1 << 63;
 
 /* The fields of a line, which are separated by tabs. Every line begins with a newline. */
 enum
@@ -29,6 +31,7 @@ typedef struct
 {
   /* Its number is twice the first id of a shared record, or twice the id of its job plus one. */
   HwGroupRecord record;
+  guint64 key;     /* in `records`: the number, with UNFINISHED_BIT while that applies */
   HwGroup *group;  /* borrowed, owns self */
   gint64 ended_ms; /* when the job of the first line has ended, or UNFINISHED */
   gsize length;
@@ -50,7 +53,10 @@ get_shared_number (guint64 id)
 static Record *
 find (const HwGroup *group, guint64 number)
 {
-  return g_tree_lookup (group->attempts->records, &number);
+  Record *record = g_tree_lookup (group->attempts->records, &number);
+
+  number |= UNFINISHED_BIT;
+  return record != NULL ? record : g_tree_lookup (group->attempts->records, &number);
 }
 
 static int
@@ -81,14 +87,29 @@ print_record (const HwGroupRecord *record)
   return g_strdup_printf ("%" G_GINT64_FORMAT "%s", self->ended_ms, self->lines);
 }
 
+static void
+enter (Record *self, gint64 ended_ms)
+{
+  self->ended_ms = ended_ms;
+  self->key = self->record.number | (ended_ms == UNFINISHED ? UNFINISHED_BIT : 0);
+  g_tree_insert (self->group->attempts->records, &self->key, self);
+  g_tree_insert (self->group->groups->attempts, self, self);
+}
+
+static void
+leave (Record *self)
+{
+  g_tree_remove (self->group->attempts->records, &self->key);
+  g_tree_remove (self->group->groups->attempts, self);
+}
+
 static Record *
 add_record (HwGroup *group, guint64 number, gint64 ended_ms)
 {
   static const HwGroupRecordKind kind = { HW_ATTEMPTS_RECORD, print_record };
-  Record *self = HW_PART (Record, { number, &kind }, group, ended_ms);
+  Record *self = HW_PART (Record, { number, &kind }, .group = group);
 
-  g_tree_insert (group->attempts->records, &self->record.number, self);
-  g_tree_insert (group->groups->attempts, self, self);
+  enter (self, ended_ms);
   return self;
 }
 
@@ -99,8 +120,7 @@ remove_record (Record *self)
 
   hw_group_delete_record (group, &self->record);
   hw_group_touch (group);
-  g_tree_remove (group->attempts->records, &self->record.number);
-  g_tree_remove (group->groups->attempts, self);
+  leave (self);
   group->attempts->bytes -= (gint64) self->length;
   g_free (self->lines);
   g_free (self);
@@ -109,9 +129,8 @@ remove_record (Record *self)
 static void
 set_end (Record *self, gint64 ended_ms)
 {
-  g_tree_remove (self->group->groups->attempts, self);
-  self->ended_ms = ended_ms;
-  g_tree_insert (self->group->groups->attempts, self, self);
+  leave (self);
+  enter (self, ended_ms);
   hw_group_touch_record (self->group, &self->record);
 }
 
@@ -285,6 +304,14 @@ hw_group_list_attempts (const HwGroup *self, guint64 id, gboolean has_workers)
   for (const char *at = record->lines; (at = strstr (at, start)) != NULL; at++)
     parse_line (at, has_workers, list);
   return list->len > 0 ? g_steal_pointer (&list) : NULL;
+}
+
+gboolean
+hw_group_has_done_attempt (const HwGroup *self, guint64 id)
+{
+  g_autoptr (GArray) list = hw_group_list_attempts (self, id, FALSE);
+
+  return list != NULL && g_array_index (list, HwAttempt, list->len - 1).outcome == HW_STATUS_DONE;
 }
 
 /* --- Removing -------------------------------------------------------------------------------- */

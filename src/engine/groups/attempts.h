@@ -13,7 +13,7 @@
 
 typedef struct _HwAttempts
 {
-  GTree *records; /* owned: number → Record of attempts.c (owned) */
+  GTree *records; /* owned: key → Record of attempts.c (owned) */
   gint64 bytes;   /* of their texts */
 } HwAttempts;
 
@@ -32,8 +32,10 @@ gboolean hw_group_load_attempts (HwGroup *self,
                                  gboolean is_unfinished);
 /* Returns: (transfer full) (nullable) (element-type HwAttempt): NULL if none is kept. */
 GArray *hw_group_list_attempts (const HwGroup *self, guint64 id, gboolean has_workers);
+gboolean hw_group_has_done_attempt (const HwGroup *self, guint64 id);
 
-/* Removes a record with the lowest ids. FALSE if there is none. */
+/* Removes a record with the lowest ids, but those of unfinished jobs last. FALSE if there is none.
+ */
 gboolean hw_group_remove_attempts (HwGroup *self);
 /* Removes some of the oldest attempts of jobs that have ended up to @until_ms. With G_MAXINT64,
  * those of unfinished jobs follow. Returns: (nullable): their group; NULL if there are none. */

@@ -33,8 +33,9 @@ measure (HwJobQuery *self, int sign)
   self->freed_bytes += sign * (gint64) bytes;
 }
 
-/* Nothing holds the events that the first group of a queue has passed over, and a bus that drops
- * holds only some of its jobs. So the history has to keep those. */
+/* Only the first group of a queue gets its held events, although several may be about to come.
+ * Nothing holds the events which that group has passed over, and a bus that drops holds only some
+ * of its jobs. So the history has to keep all those. */
 static guint64
 find_end_id (const HwJobQuery *self)
 {
@@ -42,7 +43,7 @@ find_end_id (const HwJobQuery *self)
   const HwUnmatched *unmatched = groups->unmatched;
   guint64 id = self->last_id + 1;
 
-  if (!groups->refuses)
+  if (!groups->refuses || groups->list->len == 0)
     id = MIN (id, MIN (hw_unfinished_next (&groups->unfinished, 1).id,
                        hw_groups_get_scan_start (groups)));
   for (guint i = 0; unmatched->is_of_queue && i < unmatched->topics->len; i++)
@@ -60,6 +61,7 @@ begin (HwJobQuery *self)
   self->purge_step = STEP_COMMITTING;
   hw_log_set_purge (groups->log,
                     (HwPurge){ find_end_id (self), until_us > 0 ? until_us : G_MAXINT64 });
+  self->reply.id = groups->log->purge.end_id <= self->last_id ? groups->log->purge.end_id : 0;
   /* The bound keeps the purge from chasing the workers. Results can be ahead of the clock. */
   self->selection.until_us =
     MIN (groups->log->purge.until_us,

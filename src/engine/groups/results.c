@@ -246,6 +246,13 @@ hw_group_add_result (HwGroup *self, const HwJobFacts *job, const char *text, con
   evict (groups, MAX (before, get_capacity (groups)), (HwRankingPath){ 0 }, 0);
 }
 
+gboolean
+hw_group_wants_remains (const HwGroup *self, guint64 id)
+{
+  return id < hw_groups_get_first_kept (self->groups) &&
+         self->groups->result_pool->bytes < get_capacity (self->groups) / 2;
+}
+
 /* Brings the charge for the results of @group up to date. Returns: whether some of them have to go,
  * because other state has grown and needs their part of the budget. */
 static gboolean

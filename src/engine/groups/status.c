@@ -3,6 +3,7 @@
 
 #include "engine/groups/status.h"
 
+#include "engine/groups/attempts.h"
 #include "engine/groups/finished.h"
 #include "engine/groups/job.h"
 #include "engine/groups/results.h"
@@ -37,6 +38,23 @@ hw_group_guess_status (HwGroup *self, guint64 id)
   return hw_job_end_get_status (hw_finished_get (self->finished, id));
 }
 
+/* For a job without an event. The result in another group may still know its topic. */
+static HwJobStatus
+get_status_from_remains (HwGroup *self, guint64 id)
+{
+  if (hw_group_has_done_attempt (self, id))
+    return HW_STATUS_DONE;
+  if (!hw_filter_is_empty (self->filter) && self->groups->result_pool->bytes > 0)
+    HW_FOR_EACH_GROUP (other, self->groups)
+      {
+        const char *topic = hw_group_find_origin (other, id).topic;
+
+        if (topic != NULL && *topic != '\0' && !hw_filter_matches_topic (self->filter, topic))
+          return HW_STATUS_NONE;
+      }
+  return HW_STATUS_UNKNOWN;
+}
+
 HwJobStatus
 hw_group_get_status (HwGroup *self, guint64 id, const HwEvent *event)
 {
@@ -46,7 +64,7 @@ hw_group_get_status (HwGroup *self, guint64 id, const HwEvent *event)
   if (status != HW_STATUS_OPEN)
     return status;
   if (event == NULL)
-    return HW_STATUS_UNKNOWN;
+    return get_status_from_remains (self, id);
   if (hw_event_ignores_filters (event) || !hw_filter_matches (self->filter, event))
     return HW_STATUS_NONE;
   queue = hw_job_queue_find (self, hw_origin_of_event (event));

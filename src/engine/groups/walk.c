@@ -437,6 +437,8 @@ select_job (HwJobQuery *self, Candidate *job, gboolean needs_event, int *work, G
           return FALSE;
         }
     }
+  if (job->event == NULL && job->status == HW_STATUS_OPEN)
+    *work -= (int) (self->groups->list->len / SKIPS_PER_WORK);
   if (group != NULL)
     job->status = hw_group_get_status (group, self->id, job->event);
   else

@@ -128,16 +128,20 @@ hw_filter_matches_type (HwFilter *self, const HwEvent *event)
 }
 
 gboolean
-hw_filter_matches (HwFilter *self, const HwEvent *event)
+hw_filter_matches_topic (const HwFilter *self, const char *topic)
 {
-  if (hw_event_ignores_filters (event))
-    return TRUE;
-  if (!hw_filter_matches_type (self, event))
-    return FALSE;
   if (self->patterns[0] == NULL)
     return TRUE;
   for (guint i = 0; self->patterns[i] != NULL; i++)
-    if (hw_topic_matches (self->patterns[i], hw_event_get_topic (event)))
+    if (hw_topic_matches (self->patterns[i], topic))
       return TRUE;
   return FALSE;
+}
+
+gboolean
+hw_filter_matches (HwFilter *self, const HwEvent *event)
+{
+  return hw_event_ignores_filters (event) ||
+         (hw_filter_matches_type (self, event) &&
+          hw_filter_matches_topic (self, hw_event_get_topic (event)));
 }

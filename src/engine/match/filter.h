@@ -54,6 +54,7 @@ HwFilter *hw_filter_ref (HwFilter *self);
 void hw_filter_unref (HwFilter *self);
 
 gboolean hw_filter_matches (HwFilter *self, const HwEvent *event);
+gboolean hw_filter_matches_topic (const HwFilter *self, const char *topic);
 /* Whether the type is wanted; the topic index has matched the topic already. */
 gboolean hw_filter_matches_type (HwFilter *self, const HwEvent *event);
 

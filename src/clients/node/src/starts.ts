@@ -103,7 +103,7 @@ export class Starts {
 
   #probe(path: string, signal: AbortSignal): Promise<string | null> {
     // With this header, the answer says that its connection cannot be used again.
-    const headers = ['Prefer', 'unchunked'];
+    const headers = { Prefer: 'unchunked' };
     const attempt = async () => {
       const request = { method: 'GET', path, headers, mayBeText: true, signal };
       const position = /^id: *(\d+(@[\w-]+)?)/m.exec(await this.#transport.send(request))?.[1];
