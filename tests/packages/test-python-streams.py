@@ -64,6 +64,13 @@ class Notices(unittest.TestCase):
             if expected:
                 self.assertIn(expected, logs.output[0])
 
+    def test_lines_can_end_with_crlf(self):
+        text = (message("1@a") + b":\n\n" + message("2@a")).replace(b"\n", b"\r\n")
+        for cut in range(len(text)):
+            subscription = Subscription("b", {})
+            events = subscription.feed(text[:cut]) + subscription.feed(text[cut:])
+            self.assertEqual([event.position for event in events], ["1@a", "2@a"], cut)
+
     def test_no_notice_moves_a_reader_back_from_its_start(self):
         subscription = Subscription("b", {"after": "10@a"})
         subscription.feed(message("9@a", "position"))
