@@ -59,6 +59,13 @@ if "GATED_RETRY" in os.environ:
         gated.run("retry")
 
 
+if "RECORD_FAILURES" in os.environ:
+
+    @signals.task_failure.connect
+    def record_failure(exception, **_):
+        record(type(exception).__name__)
+
+
 if "DEADLY_UNLOCK" in os.environ:
 
     @signals.task_prerun.connect

@@ -172,11 +172,12 @@ class Workers(Case):
     def test_a_task_beyond_its_time_limit_is_not_repeated_for_ever(self):
         """Celery 5.6 requeues such a task, and Celery 5.2 rejects it."""
         self.configure({"task_acks_on_failure_or_timeout": False})
-        self.worker()
+        self.worker(RECORD_FAILURES="1")
         self.daemon.call("PUT", "/bus/celery/groups/celery", {**self.group(), "attempts": 1})
         self.client("hold.apply_async(['slow'], time_limit=1)")
         self.await_group(failed=1)
         self.assertIn("TimeLimitExceeded", self.jobs("failed")[0]["reason"])
+        wait_for(lambda: "TimeLimitExceeded" in self.runs(), "the signal task_failure")
 
     def test_bad_events_become_dead_letters(self):
         worker = self.worker()
