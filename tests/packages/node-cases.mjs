@@ -615,6 +615,9 @@ export async function dataThatWouldLoseItsContentIsRefused(bus) {
   const lossy = [
     /a/,
     new ArrayBuffer(4),
+    Float32Array.of(1, 2),
+    new Uint8Array(),
+    new Response(),
     new Blob(['a']),
     new Date(NaN),
     new URLSearchParams('a=1'),
@@ -635,6 +638,7 @@ export async function dataThatWouldLoseItsContentIsRefused(bus) {
   ];
   for (const data of lossy)
     await assert.rejects(client.publish(`${bus}-2`, 't', data), { code: 'invalid_json' });
+  await assert.rejects(client.publish(bus, 't', Int8Array.of(1)), /Int8Array.*Array\.from/);
   await client.publish(`${bus}-2`, 't', whole);
   assert.deepEqual(
     (await client.history(`${bus}-2`)).map((event) => event.data),
