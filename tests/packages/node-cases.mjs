@@ -654,6 +654,12 @@ export async function dataThatWouldLoseItsContentIsRefused(bus) {
   );
 }
 
+export async function aJobThatReturnsAResponseIsDoneWithoutAResult(bus) {
+  const { address } = await startProxy();
+  const [job] = await outcomesOf(bus, [() => fetch(`${address}/health`)]);
+  assert.deepEqual([job.state, job.result ?? null, warnings], ['done', null, []]);
+}
+
 export async function theCauseOfAnErrorOnlyCausesAWarning(bus) {
   const error = new Error('e', { cause: 1 });
   for (const data of [error, error]) await client.publish(`${bus}-2`, 't', data);

@@ -25,6 +25,7 @@ import sys
 import threading
 import time
 import unittest.mock
+import urllib.request
 import uuid
 
 import rig
@@ -927,6 +928,18 @@ class Workers(Case):
             self.assertRegex(
                 self.job(number)["reason"], r"(?s)exit status 3.{1000,2100}9999\s10000$"
             )
+
+    def test_a_job_that_returns_a_response_is_done_without_a_result(self):
+        import httpx
+
+        class Response:
+            pass
+
+        url = f"{self.start_proxy().address}/health"
+        results = [httpx.get(url), self.enterContext(urllib.request.urlopen(url)), Response()]
+        self.queue(0, 1, 2)
+        self.assertEqual(self.count_failed(lambda job: results[job.data]), 1)
+        self.assertEqual([self.client.wait("q", number) for number in (1, 2)], [None, None])
 
     def test_a_refused_result_fails_only_its_own_job(self):
         deep = []
