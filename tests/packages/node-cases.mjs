@@ -715,6 +715,22 @@ export async function anUndefinedOptionCountsAsAbsent(bus) {
   await assert.rejects(client.publish(bus, 't', 1, { cron: '* * * * *' }), /use schedule/);
 }
 
+export async function aFixedHourNeedsAZoneUnlessTheLocalOneIsUtc(bus) {
+  const schedule = (cron, timeZone) => client.schedule(bus, 't', 1, { cron, timeZone, key: 'k' });
+  // London has the offset of UTC in winter, and the Azores have it in summer.
+  for (process.env.TZ of ['Asia/Tokyo', 'Europe/London', 'Atlantic/Azores']) {
+    for (const cron of ['30 7 * * *', ' */5\t8-18 * * mon ', '@Daily', '@monthly']) {
+      await assert.rejects(schedule(cron), { code: 'invalid_option', message: /hour.*timeZone/ });
+      await schedule(cron, 'UTC');
+    }
+    for (const cron of ['30 * * * *', '0 */2 * * *', '@hourly']) await schedule(cron);
+    for (const cron of ['@reboot', '0 0 7 * * *'])
+      await assert.rejects(schedule(cron), { status: 400 });
+  }
+  process.env.TZ = 'UTC';
+  await schedule('30 7 * * *');
+}
+
 export async function schedulingGuardsAgainstLosses(bus) {
   const [at, everyMs] = [Math.floor(Date.now() / 60_000) * 60_000 + 3_601_000, 7_200_000];
   for (const time of [at, at, at - everyMs])

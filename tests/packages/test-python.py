@@ -180,6 +180,28 @@ class Calls(Case):
         self.client.schedule("b", "t", 3, delay=0.01)
         self.assertEqual(next(self.client.subscribe("b", after=0)).data, 3)
 
+    def test_a_fixed_hour_needs_a_zone_unless_the_local_one_is_utc(self):
+        def schedule(cron, **options):
+            self.client.schedule("b", "t", cron=cron, key="k", **options)
+
+        self.addCleanup(time.tzset)
+        self.addCleanup(os.environ.pop, "TZ")
+        # In any season, one of the last two has the offset of UTC.
+        for zone in "JST-9", "GMT0BST,M3.5.0,M10.5.0", "AAA0BBB,M10.5.0,M3.5.0":
+            os.environ["TZ"] = zone
+            time.tzset()
+            for cron in "30 7 * * *", " */5\t8-18 * * mon ", "@Daily", "@monthly":
+                with self.assertRaisesRegex(headway.Error, "fixed hour.*time_zone="):
+                    schedule(cron)
+                schedule(cron, time_zone="UTC")
+            for cron in "30 * * * *", "0 */2 * * *", "@hourly":
+                schedule(cron)
+            for cron in "@reboot", "0 0 7 * * *":
+                self.assertEqual(self.refusal(schedule, cron).status, 400)
+        os.environ["TZ"] = "UTC0"
+        time.tzset()
+        schedule("30 7 * * *")
+
     def test_scheduling_makes_a_missing_bus_durable(self):
         with self.assertNoLogs("headway"):
             self.client.schedule("b", "t", 1, delay=HOUR)

@@ -9,6 +9,11 @@ import type { Event, NewEvent, Query } from './types.js';
 /** The options that turn an event into a scheduled one. */
 export const TIMING = ['delayMs', 'at', 'everyMs', 'cron'] as const;
 
+/** A cron expression whose hour does not start with `*`. What is malformed is left to headwayd. */
+const FIXED_HOUR =
+  /^(@(daily|midnight|weekly|monthly|yearly|annually)|\S+\s+[^*\s]\S*(\s+\S+){3})$/i;
+const MONTH_MS = 31 * 86_400_000;
+
 /** The limits of headwayd for a batch. */
 const BATCH_EVENTS_MAX = 4096;
 const BATCH_BYTES_MAX = 16 << 20;
@@ -54,6 +59,21 @@ export function checkData<E extends { topic: unknown; data: unknown; priority?: 
   return event.priority === 0 || event.priority === null
     ? { ...event, priority: undefined }
     : event;
+}
+
+/**
+ * Refuses a time of day that headwayd, which assumes UTC, would not read as local time. A whole year
+ * is checked, because a zone such as London has the offset of UTC only in winter.
+ */
+export function checkZonelessCron(cron: unknown): void {
+  if (typeof cron !== 'string' || !FIXED_HOUR.test(cron.trim())) return;
+  const dates = Array.from({ length: 12 }, (_, month) => new Date(Date.now() + month * MONTH_MS));
+  if (dates.some((date) => date.getTimezoneOffset() !== 0))
+    throw new HeadwayError(
+      'invalid_option',
+      `cron '${cron}' has a fixed hour, and the local time zone is not UTC; ` +
+        "name the zone that you mean, as in timeZone: 'Europe/Berlin' or timeZone: 'UTC'",
+    );
 }
 
 /** Stops reading `events` soon after they exceed a limit, with the error of headwayd. */

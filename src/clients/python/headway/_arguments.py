@@ -9,6 +9,7 @@ import datetime
 import math
 import operator
 import re
+import time
 from typing import Any, Iterable, Mapping, Union
 
 from ._types import Error, Json, to_ms
@@ -39,6 +40,9 @@ _TIMING = {
     "every_ms": "every",
     "cron": "cron",
 }
+# A cron expression whose hour does not start with `*`. What is malformed is left to headwayd.
+_FIXED_HOUR = r"(?i)@(daily|midnight|weekly|monthly|yearly|annually)|\S+\s+[^*\s]\S*(\s+\S+){3}"
+_MONTH = 31 * 86400  # seconds
 
 
 def refuse_timing(keywords: Iterable[str]) -> None:
@@ -97,6 +101,21 @@ def to_zone_name(zone: str | datetime.tzinfo | None) -> str | None:
             f'time_zone is {zone!r:.80}; expected a name such as "Europe/Berlin", or a ZoneInfo'
         )
     return name
+
+
+def check_zoneless_cron(cron: object) -> None:
+    """Refuses a time of day that headwayd, which assumes UTC, would not read as local time.
+
+    A whole year is checked, because a zone such as London has the offset of UTC only in winter.
+    """
+    if not isinstance(cron, str) or not re.fullmatch(_FIXED_HOUR, cron.strip()):
+        return
+    if any(time.localtime(time.time() + month * _MONTH).tm_gmtoff for month in range(12)):
+        raise Error(
+            f"cron {cron!r} has a fixed hour, and the local time zone is not UTC; "
+            'name the zone that you mean, as in time_zone="Europe/Berlin" or time_zone="UTC"',
+            "invalid_option",
+        )
 
 
 def is_name(value: Any) -> bool:
