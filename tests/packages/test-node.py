@@ -462,17 +462,29 @@ class Blocked(BlockedCase):
     def test_a_thread_extends_the_leases(self, factor):
         self.check_leases_are_kept(self.command(), factor)
 
+    def check_https(self, command, factor, **variables):
+        with open(self.daemon.call("GET", "/token")["tokenFile"], encoding="ascii") as file:
+            variables.update(
+                HEADWAY_ADDRESS=self.daemon.addresses["https"], HEADWAY_TOKEN=file.read()
+            )
+        self.check_leases_are_kept(command, factor, **variables)
+
     @stretched
     def test_it_does_so_over_https(self, factor):
-        with open(self.daemon.call("GET", "/token")["tokenFile"], encoding="ascii") as file:
-            token = file.read()
-        self.check_leases_are_kept(
-            self.command(),
-            factor,
-            HEADWAY_ADDRESS=self.daemon.addresses["https"],
-            HEADWAY_TOKEN=token,
-            TEST_CA_FILE=f"{self.folder}/cert.pem",
-        )
+        self.check_https(self.command(), factor, TEST_CA_FILE=f"{self.folder}/cert.pem")
+
+    @stretched
+    def test_it_trusts_what_the_worker_trusts(self, factor):
+        command = self.command("--use-system-ca")
+        self.check_https(command, factor, SSL_CERT_FILE=f"{self.folder}/cert.pem")
+
+    def test_a_failed_extension_causes_one_warning(self):
+        worker = self.block(self.command(), 500, HEADWAY_ADDRESS=self.start_proxy().address)
+        self.proxy.spoil("/extend", (403, {}, "no entry"), 1_000_000)
+        rig.wait_for(lambda: len(self.proxy.faults) < 1_000_000 - 3, "several refusals")
+        self.proxy.heal()
+        self.resume(worker)
+        self.assertEqual(sum("status 403: no entry" in line for line in worker.out), 1, worker.out)
 
     def check_without_thread(self, replacement):
         write(
