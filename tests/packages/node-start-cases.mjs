@@ -11,14 +11,14 @@ const probesOf = (proxy) => proxy.requests.filter(({ path }) => path.includes('l
 
 /** Stops the clock of the 1 s for which a publish waits. Returns a function that lets it run out. */
 function holdTimeLimit() {
-  const { setTimeout } = globalThis;
+  const { setInterval } = globalThis;
   const held = [];
-  globalThis.setTimeout = (action, ms, ...rest) => {
-    if (ms !== 1000) return setTimeout(action, ms, ...rest);
+  globalThis.setInterval = (action, ms, ...rest) => {
+    if (ms !== 50) return setInterval(action, ms, ...rest);
     held.push(action);
     return setTimeout(() => {});
   };
-  return () => held.splice(0).forEach((action) => action());
+  return () => held.splice(0).forEach((tick) => range(20).forEach(tick));
 }
 
 async function take(events, count = 1) {
@@ -115,6 +115,21 @@ export async function aSubscriptionThatIsNotPlacedInTimeReportsALoss(bus) {
   await until(() => warnings.length > 0);
   await proxy.client.publish(bus, 'new', 1);
   assert.deepEqual(await taking, ['new -1']);
+}
+
+export async function aBlockedEventLoopDoesNotUseUpTheTimeForPlacing(bus) {
+  const proxy = await startProxy();
+  // Only the first tick of the clock is real, so that a busy machine cannot use up the others.
+  const { setTimeout } = globalThis;
+  globalThis.setInterval = (action, ms) => setTimeout(action, ms);
+  const events = proxy.client.subscribe(bus);
+  proxy.faults.push(answer(503), (response) => {
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1100);
+    answer(503)(response);
+  });
+  await proxy.client.publish(bus, 'first', 1);
+  assert.equal(probesOf(proxy), 3);
+  assert.deepEqual([await take(events), warnings], [['first 0'], []]);
 }
 
 export async function onlySubscriptionsWithoutAPositionCostARequest(bus) {

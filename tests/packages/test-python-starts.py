@@ -220,6 +220,18 @@ class Asyncio(Starting, flavors.Asyncio):
         self.publish("new")
         self.assertEqual(self.take(events), [("new", 0)])
 
+    def test_a_blocked_loop_does_not_use_up_the_wait(self):
+        now, blocked = time.monotonic, []
+        self.enterContext(unittest.mock.patch("time.monotonic", lambda: now() + sum(blocked)))
+        self.proxy.spoil(PROBE, "silence")
+        events = self.subscribe()
+        publishing = self.begin(self.client.publish, self.bus, "new")
+        wait_for(lambda: self.proxy.seen(PROBE), "the probe")
+        self.call(blocked.append, 2 * PATIENCE)
+        publishing.result(PATIENCE)
+        self.assertEqual(len(self.proxy.seen(PROBE)), 2)
+        self.assertEqual(self.take(events), [("new", 0)])
+
     def test_a_waiting_publish_does_not_block_the_loop(self):
         self.proxy.spoil(PROBE, "silence")
         events = self.subscribe()

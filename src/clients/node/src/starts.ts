@@ -11,8 +11,12 @@ import { Semaphore } from './semaphore.js';
 import type { Start } from './stream-types.js';
 import type { Transport } from './transport.js';
 
-/** How long a publish waits. */
-const WAIT_MAX_MS = 1000;
+/**
+ * A publish waits for 1 s. That time is counted in ticks, because unlike a clock they stand still
+ * while the event loop is blocked and no probe can run.
+ */
+const TICK_MS = 50;
+const TICKS_MAX = 20;
 const PROBES_MAX = 16;
 
 class PendingStart implements Start {
@@ -84,7 +88,10 @@ export class Starts {
     const starts = [...this.#unplaced].flatMap((reference) => reference.deref() ?? []);
     this.#unplaced.clear();
     const stop = new AbortController();
-    const timer = setTimeout(() => starts.forEach((start) => start.decide(null)), WAIT_MAX_MS);
+    let ticks = 0;
+    const timer = setInterval(() => {
+      if (++ticks === TICKS_MAX) for (const start of starts) start.decide(null);
+    }, TICK_MS);
     const probes = new Map<string, Promise<string | null>>();
     const decisions = starts.map((start) => {
       const [bus = ''] = start.probePath.split('?');
@@ -97,7 +104,7 @@ export class Starts {
       return new Promise<void>((resolve) => (start.onDecided = resolve));
     });
     await Promise.all(decisions);
-    clearTimeout(timer);
+    clearInterval(timer);
     stop.abort();
   }
 
@@ -111,7 +118,7 @@ export class Starts {
       throw new HeadwayError('unavailable', 'the subscription is refused for now');
     };
     return retrying(() => this.#probes.run(attempt, signal), {
-      retryMs: WAIT_MAX_MS,
+      retryMs: Infinity,
       effect: 'read',
       signal,
     }).catch(() => null);

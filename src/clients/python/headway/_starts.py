@@ -39,6 +39,7 @@ from ._types import Error
 
 WAIT_MAX = 1  # seconds for which a publish waits
 POLL_MIN, POLL_MAX = 0.0005, 0.02  # seconds
+LATENESS_MAX = 0.05  # seconds by which a sleep can overrun and still count as waiting
 PROBES_MAX = 16  # that one publish runs at a time
 
 # An event loop refers to its tasks only weakly.
@@ -154,7 +155,11 @@ class Starts:
                 _postpone(group, WAIT_MAX)
             for first in range(min(len(groups), PROBES_MAX)):
                 launch(groups[first::PROBES_MAX], began + WAIT_MAX)
-            yield min(max((now - began) / 4, POLL_MIN), POLL_MAX, began + WAIT_MAX - now)
+            seconds = min(max((now - began) / 4, POLL_MIN), POLL_MAX, began + WAIT_MAX - now)
+            wake_by = time.monotonic() + seconds + LATENESS_MAX
+            yield seconds
+            # No probe can run while the event loop is blocked, so that time does not count.
+            began += max(time.monotonic() - wake_by, 0)
         for start in starts:
             start.decide(None)
 
