@@ -187,7 +187,7 @@ export async function publishersShareOneConnectionThatDoesNotKeepTheProcess(bus)
   }
   // The results can arrive before the end of their answer, while its connection is still in use.
   assert.ok(sockets.length <= 2, `${sockets.length}`);
-  client.close();
+  await client.close();
   assert.ok(sockets.every(({ destroyed }) => destroyed));
   assert.equal(parseInt(await client.position(bus)), 600);
 }

@@ -17,6 +17,26 @@ async function stored(bus, topic = 't') {
   return (await client.history(bus, { topics: [topic] })).map(({ data }) => data);
 }
 
+export async function closingTheClientFlushesItsPublishers(bus) {
+  const proxy = await startProxy();
+  proxy.faults.push(answer(503), answer(503));
+  for (const topic of ['t', 'u']) await proxy.client.publisher(bus).send(topic, 1);
+  await proxy.client.close();
+  assert.deepEqual([await stored(bus), await stored(bus, 'u')], [[1], [1]]);
+}
+
+export async function closingTheClientThrowsOnceAndHidesNothingFromAFlush(bus) {
+  const publisher = client.publisher(bus);
+  await publisher.send('*', 1);
+  await assert.rejects(client.close(), { code: 'invalid_topic' });
+  await client.close();
+  await assert.rejects(publisher.flush(), { code: 'invalid_topic' });
+  await publisher.send('*', 1);
+  await publisher.pipe('t', [1]);
+  await assert.rejects(publisher.flush(), { code: 'invalid_topic' });
+  await client.close();
+}
+
 export async function sendsKeepTheirOrderWithinTwiceTheBuffer(bus) {
   const proxy = await startProxy();
   const publisher = proxy.client.publisher(bus);
