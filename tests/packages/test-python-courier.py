@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """The publishers of an AsyncClient share requests to `POST /batches`."""
 import asyncio
+import copy
 import json
 import unittest.mock
 
@@ -150,6 +151,7 @@ class Sharing(flavors.Asyncio):
         def start():
             tasks = []
             for bus, timeout in zip(self.buses, [0.5, 3600]):
+                self.client._settings = copy.copy(self.client._settings)
                 self.client._settings.timeout = timeout  # as if the batches were of different ages
                 tasks.append(asyncio.ensure_future(self.client.publisher(bus).pipe("t", [1])))
             return tasks

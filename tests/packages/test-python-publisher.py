@@ -161,6 +161,36 @@ class Blocking(flavors.Case):
         with self.assertLogs("headway"):
             self.assertRaises(KeyError, self.call, self.send_in_block, TOO_DEEP, KeyError())
 
+    def test_closing_the_client_flushes_its_publishers(self):
+        self.enterContext(unittest.mock.patch("headway._outbox.BATCH_INTERVAL", HOUR))
+        self.call(self.publisher.pipe, "t", [1])
+        self.proxy.spoil("POST", (503, {}, ""), 2)
+        self.call(self.publisher.send, "t", 2)
+        self.call(self.client.publisher(self.bus).send, "dropped", 3)
+        self.call(self.client.close)
+        self.assertEqual((self.stored(), self.stored("dropped")), ([1, 2], [3]))
+
+    def test_closing_the_client_raises_once_and_hides_nothing_from_a_flush(self):
+        client = self.connect(retry_for=0.05)
+        publishers = [client.publisher(self.bus) for _ in range(2)]
+        self.proxy.spoil("POST", (503, {}, ""), 1000)
+        for publisher in publishers:
+            self.call(publisher.send, "t")
+        self.call(self.client.close)
+        with self.assertLogs("headway") as logs:
+            self.assertEqual(self.refusal(client.close).status, 503)
+        self.assertIn("a further error", str(logs.output))
+        self.call(client.close)
+        for publisher in publishers:
+            self.assertEqual(self.refusal(publisher.flush).status, 503)
+
+    def test_the_block_of_a_client_keeps_its_own_exception(self):
+        leave = getattr(self.client, "__exit__", None) or self.client.__aexit__
+        self.call(self.publisher.send, "*")
+        self.assertEqual(self.refusal(leave, None, None, None).status, 400)
+        self.call(self.publisher.send, "*")
+        self.assertFalse(self.call(leave, KeyError, KeyError(), None))
+
     def test_a_batch_in_doubt_is_resent_unchanged(self):
         self.proxy.spoil("POST", "answer")
         self.proxy.spoil("POST", (429, {}, '{"code":"rate_limited","retryAfterMs":1}'), 2)
@@ -403,6 +433,19 @@ class Asyncio(flavors.Asyncio, Blocking):
         self.assertEqual(self.batches()[0].headers, self.batches()[1].headers)
         self.assertEqual(self.stored(), [1, 2])
 
+    def test_closing_the_client_flushes_the_publishers_of_an_ended_loop(self):
+        self.proxy.spoil("POST", (503, {}, ""), 4)
+        asyncio.run(self.publisher.send("t", 1))
+        asyncio.run(self.client.publisher(self.bus).send("dropped", 2))
+        gc.collect()
+        self.call(self.client.close)
+        self.assertEqual((self.stored(), self.stored("dropped")), ([1], [2]))
+
+    def test_closing_the_client_leaves_a_publisher_to_its_running_loop(self):
+        self.hold()
+        asyncio.run(self.client.close())
+        self.proxy.cut()
+
     @long
     def test_it_keeps_pace_with_200_answers(self):
         async def generate():
@@ -481,6 +524,7 @@ class Programs(flavors.Case):
         self.proxy.spoil("/bus/(one|two)/", "silence", 3)
         errors = self.run_script(
             """
+            headway._exit.EXIT_SECONDS = 1
             headway.Client().publisher("one").send("t")
             asyncio.run(headway.AsyncClient().publisher("two").send("t"))
             publisher = headway.Client().publisher(bus)
@@ -490,6 +534,47 @@ class Programs(flavors.Case):
         self.assertEqual(len(errors), 3, errors)
         for text in '"one" are unsent', '"two" are unsent', "has failed":
             self.assertIn(text, "".join(errors))
+
+    def test_an_exit_outlasts_an_outage(self):
+        self.proxy.spoil("/events", (503, {"Retry-After": "3"}, ""))
+        self.assertEqual(self.run_script("headway.Client().publisher(bus).send('t')"), [])
+        self.assertEqual(len(self.direct.history(self.bus)), 1)
+
+    def test_an_exit_gives_up_after_the_retry_time_without_an_answer(self):
+        self.proxy.spoil("/events", "silence")
+        errors = self.run_script(
+            """
+            headway._exit.EXIT_SECONDS = 3600
+            headway.Client(retry_for=0).publisher(bus).send("t")"""
+        )
+        self.assertIn("unsent at exit: 1 ", "".join(errors))
+
+    def test_an_exit_is_brief_if_nothing_shows_that_headwayd_is_installed(self):
+        errors = self.run_script(
+            """
+            headway._exit.EXIT_SECONDS, headway._client.ABSENT_SECONDS = 3600, 0.1
+            del os.environ["HEADWAY_ADDRESS"]
+            os.environ["XDG_RUNTIME_DIR"] = os.getcwd()
+            headway.Client().publisher(bus).send("t")
+            asyncio.run(headway.AsyncClient().publisher(bus).send("t"))"""
+        )
+        self.assertEqual("".join(errors).count("unsent at exit: 1 (cannot connect"), 2)
+
+    def test_each_sign_of_headwayd_makes_an_exit_patient(self):
+        def find_patience(*arguments, **options):
+            return headway.Client(*arguments, **options)._settings.find_exit_patience()
+
+        self.direct.position(self.bus)
+        with unittest.mock.patch("os.path.isdir", return_value=False):
+            self.assertEqual(self.direct._settings.find_exit_patience(), 30)
+        self.assertEqual(find_patience(), 30)
+        os.environ["XDG_RUNTIME_DIR"] = self.folder
+        self.assertEqual(find_patience(), 5)
+        address = f"http+unix:{self.folder}/headway/http.sock"
+        for options in {"address": address}, {"retry_for": 30}, {"timeout": 60}:
+            self.assertEqual(find_patience(**options), 30, options)
+        os.environ["HEADWAY_ADDRESS"] = address
+        self.assertEqual(find_patience(), 30)
 
     def test_an_exit_takes_over_a_report_that_is_still_under_way(self):
         for on_error in "None", "stall":
@@ -530,7 +615,7 @@ class Programs(flavors.Case):
         return self.run_script(
             f"""
             import multiprocessing
-            headway._exit.EXIT_SECONDS = {seconds}
+            headway._exit.POOL_SECONDS = {seconds}
             publisher = headway.Client().publisher(bus)
             def work(number):
                 publisher.send("t", number)
@@ -550,7 +635,7 @@ class Programs(flavors.Case):
         errors = self.run_script(
             """
             import multiprocessing
-            headway._exit.EXIT_SECONDS = 3600
+            headway._exit.POOL_SECONDS = 3600
             client = headway.Client()
             earlier = client.publisher(bus)
             def work(name, target, ending):

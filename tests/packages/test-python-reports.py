@@ -227,7 +227,7 @@ class Others(Programs):
         warnings, _ = self.run_script(
             """
             import multiprocessing
-            headway._exit.EXIT_SECONDS = 0.1
+            headway._exit.POOL_SECONDS = 0.1
             publisher, lock, done = client.publisher(bus), threading.Lock(), threading.Event()
             def publish(text):
                 with lock:
@@ -247,7 +247,7 @@ class Others(Programs):
         self.run_script(
             """
             import multiprocessing, time
-            headway._exit.EXIT_SECONDS = 3600
+            headway._exit.POOL_SECONDS = 3600
             def on_error(error):
                 time.sleep(0.2)
                 headway.Client().publish(bus, "failed")

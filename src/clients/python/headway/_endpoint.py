@@ -183,6 +183,7 @@ class Endpoint:
             self.headers["Authorization"] = f"Bearer {token}"
         # One byte, which is 1 once headwayd has answered. It can be memory that processes share.
         self.reached: bytearray | mmap.mmap = bytearray(1)
+        self.is_default = address is None and not os.environ.get("HEADWAY_ADDRESS")
         self.sockets = _list_sockets() if address is None else []
         # One byte, which can be shared too: the position in `sockets` of the first socket that has
         # accepted a connection, counted from 1. It is 0 until then.
@@ -199,6 +200,16 @@ class Endpoint:
                 self.chosen[0] = self.chosen[0] or position
             if self.chosen[0] == position:
                 self.address, self.socket_path = UNIX_SCHEME + path, path
+
+    def shows_headwayd(self) -> bool:
+        """Returns whether anything suggests that headwayd is installed.
+
+        That is an address from the program, an earlier answer, or the runtime directory of headwayd.
+        """
+        if not self.is_default or self.reached[0]:
+            return True
+        paths = self.sockets or [self.address.removeprefix(UNIX_SCHEME)]
+        return any(os.path.isdir(os.path.dirname(path)) for path in paths)
 
     def check(self, answer: Answer) -> Answer:
         """Raises an Error unless the answer is a success."""

@@ -63,6 +63,7 @@ class Losses:
     def clear(self) -> None:
         self.pid = os.getpid()
         self.for_flush: dict[int, _Loss] = {}  # by depth
+        self.for_close: dict[int, _Loss] = {}  # those that no close of the client has raised yet
         # Ordered sets. A loss stays in them until its callback or its warning has returned.
         self.for_callback: dict[_Loss, None] = {}
         self.for_warning: dict[_Loss, None] = {}
@@ -79,9 +80,10 @@ class Losses:
         The flush and the report each get a copy of `error`, because raising an exception changes
         its traceback.
         """
-        total = self.for_flush.setdefault(sent_at, _Loss(copy.copy(error), 0, sent_at))
-        total.count += count
-        total.error.in_doubt |= error.in_doubt
+        for totals in self.for_flush, self.for_close:
+            total = totals.setdefault(sent_at, _Loss(copy.copy(error), 0, sent_at))
+            total.count += count
+            total.error.in_doubt |= error.in_doubt
         calls_back = self.on_error is not None and sent_at < DEPTH_MAX
         untold = self.for_callback if calls_back else self.for_warning
         untold[_Loss(copy.copy(error), count, sent_at)] = None
@@ -102,14 +104,18 @@ class Losses:
             flushes.pop()
             self.report()
 
-    def take_failure(self) -> Error | None:
+    def take_failure(self, is_of_client: bool) -> Error | None:
         """Returns the error for a flush to raise, if any, and forgets the failures that it covers.
 
         A flush in a log handler or in `on_error` takes only the failures of events that were sent
         at its own depth or deeper. The other failures are left for the program's own flush.
+        A close of the client leaves all of them for that flush too, because it may run in another
+        thread or task, which would otherwise take its events for published.
         """
         least = get_depth()
-        taken = [self.for_flush.pop(key) for key in list(self.for_flush) if key >= least]
+        taken = [self.for_close.pop(key) for key in list(self.for_close) if key >= least]
+        if not is_of_client:
+            taken = [self.for_flush.pop(key) for key in list(self.for_flush) if key >= least]
         for loss in list(self.for_warning):
             if self.on_error is None and loss.depth >= least:
                 self.for_warning.pop(loss, None)
