@@ -91,7 +91,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: A queue on {{ $labels.instance }} is full, and has refused jobs. See headway_queue_room_bytes.
+          summary: A queue on {{ $labels.instance }} is full, and has refused or held up jobs. See headway_queue_room_bytes.
 
       # A worker that is alive extends its leases, so only the timeout of a group would end such a job.
       - alert: HeadwayJobHanging

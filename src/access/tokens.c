@@ -3,17 +3,23 @@
 
 #include "access/tokens.h"
 
+#include "access/accounts.h"
+#include "access/caller.h"
 #include "access/lifetime.h"
+#include "access/makers.h"
 #include "access/rules.h"
 #include "access/secret.h"
 #include "access/tickets.h"
 #include "base/clock.h"
 #include "base/error.h"
+#include "engine/token-events.h"
 
 #include <string.h>
 #include <unistd.h>
 
 #define OWN_NAME ""
+
+static constexpr gint64 CHECK_US = G_TIME_SPAN_MINUTE;
 
 /* Tokens of one maker. The list of all tokens has to fit into one answer. */
 #define TOKENS_MAX          64
@@ -30,10 +36,10 @@ typedef struct
   char *digest;         /* owned */
   char *rights;         /* owned, nullable: headwayd's own token has none */
   HwStanding *standing; /* owned */
-  gint64 expires_us;    /* since 1970; 0: never */
   gint64 lifetime_us;   /* 0: no end */
   gboolean is_saving;
   gboolean is_displaced; /* it has left its place to a token that is being saved */
+  gboolean is_unknown;   /* to the leader of some cluster bus, with its present expiry */
 } Token;
 
 struct _HwTokens
@@ -49,6 +55,8 @@ struct _HwTokens
   GHashTable *declared; /* owned: digest (borrowed) → Token (owned), which is in neither of those */
   HwTickets *tickets;   /* owned */
   guint timer_id;
+  gint64 next_check_us; /* monotonic: of the makers */
+  gboolean is_checking;
 };
 
 G_DEFINE_FINAL_TYPE (HwTokens, hw_tokens, G_TYPE_OBJECT)
@@ -122,7 +130,7 @@ static gboolean
 update_token (HwTokens *self, Token *token)
 {
   if (token->standing->validity != HW_VALID ||
-      !hw_lifetime_watch (token->expires_us, &self->timer_id, on_timer, self))
+      !hw_lifetime_watch (token->standing->expires_us, &self->timer_id, on_timer, self))
     return FALSE;
   token->standing->validity = HW_EXPIRED;
   tell_journal (token->name, "expired", NULL);
@@ -162,12 +170,6 @@ on_timer (gpointer user_data)
   self->timer_id = 0;
   if (update_tokens (self))
     sweep (self, TRUE);
-}
-
-void
-hw_tokens_tick (HwTokens *self)
-{
-  sweep (self, FALSE);
 }
 
 static void
@@ -358,6 +360,8 @@ typedef struct
   char *text;        /* owned, nullable: the new token; NULL: a revocation */
   Token *displaced;  /* borrowed, nullable: an expired token that goes once this one is saved */
   gboolean is_first; /* the disk has no earlier token of this name */
+  HwCaller revoker;  /* owns its pointers; has no standing unless a caller revokes the token */
+  char *name;        /* owned */
   HwTokenDone done;
   gpointer user_data;
 } Change;
@@ -372,11 +376,65 @@ ignore_outcome (const char *text, const GError *error, gpointer user_data)
 }
 
 static void
+end_change (Change *self, const GError *error)
+{
+  self->done (error == NULL ? self->text : NULL, error, self->user_data);
+  hw_caller_clear (&self->revoker);
+  g_object_unref (self->tokens);
+  g_free (self->name);
+  g_free (self->text);
+  g_free (self);
+}
+
+static void
+on_cancelled (const GError *cause, gpointer user_data)
+{
+  Change *change = user_data;
+  g_autoptr (GError) error = NULL;
+
+  if (cause != NULL)
+    g_set_error (&error, HW_ERROR, HW_ERROR_UNAVAILABLE,
+                 "the token is revoked, but its scheduled events on a cluster bus may still be "
+                 "published; cancel them with \"headway scheduled BUS --cancel-all "
+                 "--owner=" HW_TOKEN_NAME_PREFIX "%s\": %s",
+                 change->name, cause->message);
+  end_change (change, error);
+}
+
+/* The old secret is gone, so the caller gets the new one in any case. */
+static void
+on_told (const GError *error, gpointer user_data)
+{
+  Change *change = user_data;
+  Token *token = g_tree_lookup (change->tokens->by_name, change->name);
+
+  if (error != NULL && token != NULL)
+    {
+      token->is_unknown = TRUE;
+      g_message ("the scheduled events of token \"%s\" do not have its new expiry yet: %s",
+                 token->name, error->message);
+    }
+  end_change (change, NULL);
+}
+
+static void
+tell_expiry (HwTokens *self, Token *token, Change *change)
+{
+  HwCaller caller;
+
+  token->is_unknown = FALSE;
+  hw_caller_init_bearer (&caller, token->standing, self->engine->principals);
+  hw_engine_renew_token_events (self->engine, &caller, on_told, change);
+  hw_caller_clear (&caller);
+}
+
+static void
 on_saved (const GError *error, gpointer user_data)
 {
-  g_autofree Change *change = user_data;
-  g_autoptr (HwTokens) self = change->tokens;
-  g_autofree char *text = change->text;
+  Change *change = user_data;
+  HwTokens *self = change->tokens;
+  const char *text = change->text;
+  g_autofree char *owner = g_strconcat (HW_TOKEN_NAME_PREFIX, change->name, NULL);
   g_autoptr (GError) failure = NULL;
   Token *token = change->token;
 
@@ -401,7 +459,21 @@ on_saved (const GError *error, gpointer user_data)
     change->displaced->is_saving = change->displaced->is_displaced = FALSE;
   if (change->displaced != NULL && error == NULL)
     revoke_token (self, NULL, change->displaced, ignore_outcome, NULL);
-  change->done (error == NULL ? text : NULL, failure, change->user_data);
+  if (error == NULL && change->revoker.standing != NULL)
+    hw_engine_cancel_token_events (self->engine, &change->revoker, owner, on_cancelled, change);
+  else if (error == NULL && text != NULL && !change->is_first && token->standing->expires_us > 0)
+    tell_expiry (self, token, change);
+  else
+    end_change (change, failure);
+}
+
+/* Returns: (transfer full). */
+static GVariant *
+make_record (const Token *token)
+{
+  return g_variant_ref_sink (
+    g_variant_new ("(xxss^ast)", token->standing->expires_us, token->lifetime_us, token->digest,
+                   token->rights, token->standing->issuer->names, token->standing->token_id));
 }
 
 /* Takes the text of @wanted. */
@@ -410,11 +482,10 @@ save_change (HwTokens *self, Change wanted)
 {
   Change *change = g_memdup2 (&wanted, sizeof wanted);
   Token *token = change->token;
-  g_autoptr (GVariant) record = g_variant_ref_sink (
-    g_variant_new ("(xxss^ast)", token->expires_us, token->lifetime_us, token->digest,
-                   token->rights, token->standing->issuer->names, token->standing->token_id));
+  g_autoptr (GVariant) record = make_record (token);
 
   change->tokens = g_object_ref (self);
+  change->name = g_strdup (token->name);
   token->is_saving = TRUE;
   if (change->displaced != NULL)
     change->displaced->is_saving = change->displaced->is_displaced = TRUE;
@@ -429,15 +500,99 @@ static void
 revoke_token (
   HwTokens *self, const HwCaller *caller, Token *token, HwTokenDone done, gpointer user_data)
 {
+  Change change = { .token = token, .done = done, .user_data = user_data };
+
+  if (caller != NULL)
+    hw_caller_copy (&change.revoker, caller);
   end_token (self, token);
   tell_journal (token->name, "revoked", caller);
-  save_change (self, (Change){ .token = token, .done = done, .user_data = user_data });
+  save_change (self, change);
 }
+
+/* --- Makers ---------------------------------------------------------------------------------- */
+
+static gboolean
+has_maker (const Token *token)
+{
+  return token->standing->issuer != NULL && token->standing->validity != HW_REVOKED;
+}
+
+static void
+on_confirmed (GObject *source, GAsyncResult *result, gpointer user_data)
+{
+  g_autoptr (HwTokens) self = user_data;
+  g_autoptr (GHashTable) table = g_task_propagate_pointer (G_TASK (result), NULL);
+  gboolean has_change = FALSE, is_first;
+
+  self->is_checking = FALSE;
+  for (GTreeNode *at = g_tree_node_first (self->by_name); at != NULL; at = g_tree_node_next (at))
+    {
+      Token *token = g_tree_node_value (at);
+      g_autoptr (GVariant) record = NULL;
+
+      if (!has_maker (token) || self->engine->is_shut_down)
+        continue;
+      if (hw_maker_update (token->standing->issuer, table, &is_first))
+        {
+          has_change = TRUE;
+          g_message (token->standing->issuer->remaining_names != NULL
+                       ? "token %s: the user database lacks the account or a group of its maker"
+                       : "token %s: the user database has all names of its maker again",
+                     token->name);
+        }
+      if (is_first && self->save != NULL)
+        self->save (token->name, record = make_record (token), NULL, NULL, self->save_data);
+    }
+  if (!has_change)
+    return;
+  hw_engine_set_rules (self->engine, self->engine->rights.decide, self->engine->rights.rules);
+  sweep (self, TRUE);
+}
+
+void
+hw_tokens_check_makers (HwTokens *self)
+{
+  g_autoptr (GHashTable) table = NULL;
+
+  self->next_check_us = self->is_checking ? 0 : g_get_monotonic_time () + CHECK_US;
+  if (self->is_checking)
+    return;
+  table = hw_accounts_new_table ();
+  for (GTreeNode *at = g_tree_node_first (self->by_name); at != NULL; at = g_tree_node_next (at))
+    if (has_maker (g_tree_node_value (at)))
+      hw_maker_enter (((Token *) g_tree_node_value (at))->standing->issuer, table);
+  self->is_checking = g_hash_table_size (table) > 0;
+  if (self->is_checking)
+    hw_accounts_confirm (g_steal_pointer (&table), on_confirmed, g_object_ref (self));
+}
+
+void
+hw_tokens_tick (HwTokens *self)
+{
+  sweep (self, FALSE);
+  if (self->is_checking || g_get_monotonic_time () < self->next_check_us)
+    return;
+  hw_tokens_check_makers (self);
+  for (GTreeNode *at = g_tree_node_first (self->by_name); at != NULL; at = g_tree_node_next (at))
+    {
+      Token *token = g_tree_node_value (at);
+      Change wanted = { self, .done = ignore_outcome };
+
+      if (!token->is_unknown)
+        continue;
+      g_object_ref (self);
+      wanted.name = g_strdup (token->name);
+      tell_expiry (self, token, g_memdup2 (&wanted, sizeof wanted));
+    }
+}
+
+/* --- Creating and renewing ------------------------------------------------------------------- */
 
 static int
 compare_expiries (gconstpointer a, gconstpointer b)
 {
-  gint64 difference = (*(Token *const *) a)->expires_us - (*(Token *const *) b)->expires_us;
+  gint64 difference =
+    (*(Token *const *) a)->standing->expires_us - (*(Token *const *) b)->standing->expires_us;
 
   return (difference > 0) - (difference < 0);
 }
@@ -472,7 +627,8 @@ check_room (HwTokens *self, const HwCaller *caller, Token **displaced, GError **
           (token->is_saving && token->standing->validity == HW_REVOKED))
         continue;
       n++;
-      if (!token->is_saving && token->expires_us != 0 && token->expires_us <= g_get_real_time ())
+      if (!token->is_saving && token->standing->expires_us != 0 &&
+          token->standing->expires_us <= g_get_real_time ())
         g_ptr_array_add (expired, token);
     }
   if (n < max)
@@ -508,9 +664,11 @@ issue (HwTokens *self,
   };
 
   token->digest = hw_secret_digest (change.text);
-  token->expires_us = token->lifetime_us > 0 ? g_get_real_time () + token->lifetime_us : 0;
+  token->standing->expires_us =
+    token->lifetime_us > 0 ? g_get_real_time () + token->lifetime_us : 0;
   put (self, token);
   tell_journal (token->name, change.is_first ? "made" : "renewed", caller);
+  hw_tokens_check_makers (self);
   save_change (self, change);
 }
 
@@ -594,6 +752,7 @@ hw_tokens_renew (HwTokens *self,
   token = token_new (name, old->rights,
                      (caller->may_all ? old->standing->issuer : caller->standing)->names, NULL);
   g_assert (token != NULL);
+  hw_maker_inherit (token->standing->issuer, old->standing->issuer);
   token->lifetime_us = old->lifetime_us;
   token->standing->token_id = old->standing->token_id;
   issue (self, caller, token, NULL, done, user_data);
@@ -649,7 +808,9 @@ hw_tokens_get_expiry_before (HwTokens *self, const HwCaller *caller, gint64 at_m
 {
   const Token *token = caller->standing != NULL ? find_signer (self, caller->standing) : NULL;
 
-  return token != NULL && token->expires_us / 1000 <= at_ms ? token->expires_us / 1000 : 0;
+  return token != NULL && token->standing->expires_us / 1000 <= at_ms
+           ? token->standing->expires_us / 1000
+           : 0;
 }
 
 GVariant *
@@ -666,7 +827,7 @@ hw_tokens_list (HwTokens *self, const HwCaller *caller)
       if (may_change (caller, token))
         g_variant_builder_add (&list, "(sssx)", token->name, token->rights,
                                hw_standing_get_name (token->standing->issuer),
-                               token->expires_us / 1000 * 1000);
+                               token->standing->expires_us / 1000 * 1000);
     }
   return g_variant_builder_end (&list);
 }
@@ -725,7 +886,7 @@ hw_tokens_restore (HwTokens *self, const char *name, GVariant *record)
       g_warning ("a stored token is corrupt and is no longer valid");
       return;
     }
-  g_variant_get_child (record, 0, "x", &token->expires_us);
+  g_variant_get_child (record, 0, "x", &token->standing->expires_us);
   g_variant_get_child (record, 1, "x", &token->lifetime_us);
   g_variant_get_child (record, 2, "s", &token->digest);
   if (has_id)

@@ -35,7 +35,10 @@ void hw_tokens_set_keys (HwTokens *self, const char *key, const char *page_key);
 void hw_tokens_set_own (HwTokens *self, const char *token);
 /* The same with the token in the file @path; writes a new one where there is none. */
 gboolean hw_tokens_read_own (HwTokens *self, const char *path, GError **error);
-/* Call this once a second or so: it ends the tokens and tickets that expire. */
+/* Starts to ask the user database about the makers of the tokens; see makers.h. */
+void hw_tokens_check_makers (HwTokens *self);
+/* Call this once a second or so: it ends the tokens and tickets that expire, and checks the makers
+ * once a minute. */
 void hw_tokens_tick (HwTokens *self);
 
 /* --- Requests -------------------------------------------------------------------------------- */
@@ -75,7 +78,8 @@ void hw_tokens_renew (HwTokens *self,
                       const char *expires,
                       HwTokenDone done,
                       gpointer user_data);
-/* The token ends at once, even if the disk fails. Errors: INVALID_NAME, BUSY, UNAVAILABLE. */
+/* The token ends at once, even if the disk fails. Its scheduled events on cluster buses are
+ * cancelled. Errors: INVALID_NAME, BUSY, UNAVAILABLE. */
 void hw_tokens_revoke (
   HwTokens *self, const HwCaller *caller, const char *name, HwTokenDone done, gpointer user_data);
 /* @count: (out): the waiting scheduled events of the token @name. Errors: INVALID_NAME, BUSY. */

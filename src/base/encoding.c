@@ -50,19 +50,42 @@ hw_encoding_skip_bom (const char **text, gsize *length, GError **error)
   return TRUE;
 }
 
+/* Senders label a code page with the name of the standard that it extends, and browsers read it so.
+ * The labels are those of the Encoding standard of the WHATWG. US-ASCII stays strict, because other
+ * bytes under that label are as likely to be UTF-8. */
+static const char *
+widen (const char *charset)
+{
+  static const char *const wider[][2] = {
+    { "CP1252", " CP819 CSISOLATIN1 IBM819 ISO-8859-1 ISO-IR-100 ISO8859-1 ISO88591 ISO_8859-1"
+                " ISO_8859-1:1987 L1 LATIN1 X-CP1252 " },
+    { "CP1254",
+      " CSISOLATIN5 ISO-8859-9 ISO-IR-148 ISO8859-9 ISO88599 ISO_8859-9 ISO_8859-9:1989 L5"
+      " LATIN5 X-CP1254 " },
+    { "CP874", " DOS-874 ISO-8859-11 ISO8859-11 ISO885911 TIS-620 " },
+    { "CP932", " CSSHIFTJIS MS_KANJI SHIFT-JIS SHIFT_JIS SJIS X-SJIS " },
+    { "CP949", " CSEUCKR CSKSC56011987 EUC-KR ISO-IR-149 KOREAN KS_C_5601-1987 KS_C_5601-1989"
+               " KSC5601 KSC_5601 WINDOWS-949 " },
+    { "GBK", " CHINESE CSGB2312 CSISO58GB231280 GB2312 GB_2312 GB_2312-80 ISO-IR-58 X-GBK " },
+    { "EUC-JP-MS", " CSEUCPKDFMTJAPANESE EUC-JP X-EUC-JP " },
+  };
+  g_autofree char *word = g_strconcat (" ", charset, " ", NULL);
+
+  for (guint i = 0; i < G_N_ELEMENTS (wider); i++)
+    if (strstr (wider[i][1], word) != NULL)
+      return wider[i][0];
+  return charset;
+}
+
 /* g_convert() enlarges its buffer without bound, and some converters of glibc then never finish. */
 GByteArray *
 hw_encoding_convert (
   const GByteArray *text, const char *charset, gsize max, gsize *n_read, GConvertError *failure)
 {
-  /* As in browsers. Strict Shift_JIS has no backslash, which JSON needs. */
-  static const char *const shift_jis[] = { "SHIFT_JIS", "SHIFT-JIS",  "SJIS",
-                                           "MS_KANJI",  "CSSHIFTJIS", NULL };
   /* To iconv, an empty name is the charset of the locale, and a slash or comma starts an option. */
-  GIConv converter =
-    *charset == '\0' || strpbrk (charset, "/,") != NULL
-      ? (GIConv) -1
-      : g_iconv_open ("UTF-8", g_strv_contains (shift_jis, charset) ? "CP932" : charset);
+  GIConv converter = *charset == '\0' || strpbrk (charset, "/,") != NULL
+                       ? (GIConv) -1
+                       : g_iconv_open ("UTF-8", widen (charset));
   g_autofree char *result = NULL;
   char *in = (char *) text->data, *out;
   gsize n_left = text->len, room = max;

@@ -377,18 +377,21 @@ hw_cli_input_parse_event (const char *json, HeadwayEvent *defaults, GError **err
   return event;
 }
 
-guint64
-hw_cli_input_get_copied_ttl_ms (HeadwayEvent *event)
+gboolean
+hw_cli_input_copy_lifetime (HeadwayEvent *event)
 {
   const char *meta = headway_event_get_meta (event);
-  HwJson timestamp;
+  HwJson member;
   guint64 ttl_ms;
 
-  /* An event with the data null removes a retained value, so it needs no time to live. */
-  if (!headway_event_get_retain (event) || headway_event_get_ttl_ms (event) != 0 || meta == NULL ||
+  /* An event with the data null removes a retained value, so it needs no lifetime. */
+  if (!headway_event_get_retain (event) || headway_event_get_ttl_ms (event) != 0 ||
+      headway_event_get_transient (event) || meta == NULL ||
       g_strcmp0 (headway_event_get_data (event), "null") == 0 ||
-      !hw_json_text_get_member (meta, "serverTimestamp", &timestamp))
-    return 0;
+      !hw_json_text_get_member (meta, "serverTimestamp", &member))
+    return FALSE;
   ttl_ms = hw_json_text_get_uint64 (meta, "ttlMs");
-  return ttl_ms <= HW_SCHEDULE_MS_MAX ? ttl_ms : 0;
+  headway_event_set_ttl_ms (event, ttl_ms <= HW_SCHEDULE_MS_MAX ? ttl_ms : 0);
+  headway_event_set_transient (event, hw_json_text_get_member (meta, "transient", &member));
+  return headway_event_get_ttl_ms (event) > 0 || headway_event_get_transient (event);
 }

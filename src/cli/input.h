@@ -62,9 +62,9 @@ gboolean hw_cli_json_joiner_finish (HwCliJsonJoiner *self, GError **error);
  * may assign a reserved principal, so such a principal moves to `_meta.copiedFrom`. */
 HeadwayEvent *hw_cli_input_parse_event (const char *json, HeadwayEvent *defaults, GError **error);
 
-/* Returns: the time to live that headwayd noted in the `_meta` of the retained @event when it was
- * first published. 0 if there is none, or if @event sets a time to live itself. */
-guint64 hw_cli_input_get_copied_ttl_ms (HeadwayEvent *event);
+/* Gives the retained @event the lifetime that headwayd noted in its `_meta` when it was first
+ * published. Returns: FALSE if there is none, or if @event has a lifetime of its own. */
+gboolean hw_cli_input_copy_lifetime (HeadwayEvent *event);
 
 /* Whether @json is a notice that `sub --json` printed, which cannot be published. Reports it on
  * standard error if it is a gap, because the copy then lacks events. */

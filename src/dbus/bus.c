@@ -246,21 +246,23 @@ handle_swap_gates (HwDBusCall *call)
 /* --- The bus as a whole --------------------------------------------------------------------- */
 
 static void
+on_done (const GError *error, gpointer call)
+{
+  hw_dbus_call_finish (call, error != NULL ? g_error_copy (error) : NULL);
+}
+
+static void
 handle_set_snapshot (HwDBusCall *call)
 {
   const char *data;
   GError *error = NULL;
 
   g_variant_get (call->arguments, "(&s)", &data);
-  hw_engine_set_snapshot (call->door->engine, &call->peer->caller, get_self (call)->bus, data,
-                          strlen (data), hw_clock_now (), &error);
-  hw_dbus_call_finish (call, error);
-}
-
-static void
-on_done (const GError *error, gpointer call)
-{
-  hw_dbus_call_finish (call, error != NULL ? g_error_copy (error) : NULL);
+  if (hw_engine_set_snapshot (call->door->engine, &call->peer->caller, get_self (call)->bus, data,
+                              strlen (data), hw_clock_now (), &error))
+    hw_engine_confirm (call->door->engine, get_self (call)->bus, on_done, call);
+  else
+    hw_dbus_call_finish (call, error);
 }
 
 static void

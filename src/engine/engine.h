@@ -80,6 +80,10 @@ void hw_engine_set_storage (HwEngine *self,
                             HwStoreDone done,
                             gpointer user_data);
 
+/* Calls @done when the changes of @bus so far are on the local disk, or at once if it is not kept
+ * there. */
+void hw_engine_confirm (HwEngine *self, HwBus *bus, HwStoreDone done, gpointer user_data);
+
 /* Sets the snapshot that readers can ask for (decision 39). FALSE with CLOSED, INVALID_DATA if
  * @text is no JSON object, or TOO_LARGE over event-max-bytes. */
 gboolean hw_engine_set_snapshot (HwEngine *self,
@@ -154,8 +158,8 @@ void hw_engine_tick (HwEngine *self, HwInstant now, gint64 drain_window_us);
 
 /* Brings the gauges up to date, at the cost of a look at every bus and every subscription. */
 void hw_engine_collect (HwEngine *self);
-/* The series of the groups that @caller may see, at the cost of a look at every group. Returns:
+/* The series of the groups, at the cost of a look at every group. Returns:
  * (transfer full) (element-type HwMetricSample): by family; its labels borrow from the groups. */
-GArray *hw_engine_sample_groups (HwEngine *self, const HwCaller *caller, HwInstant now);
+GArray *hw_engine_sample_groups (HwEngine *self, HwInstant now);
 
 G_END_DECLS

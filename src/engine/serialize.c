@@ -129,6 +129,14 @@ hw_caller_export (const HwCaller *self,
                              g_variant_new_strv ((const char *const *) reach->patterns,
                                                  reach->patterns != NULL ? -1 : 0));
     }
+  /* A leader of 0.11 ignores a further reach, so that carries the expiry of a token. */
+  if (!self->may_all && standing != NULL && hw_standing_get_token (standing)->expires_us > 0)
+    {
+      g_autofree char *text =
+        g_strdup_printf ("%" G_GINT64_FORMAT, hw_standing_get_token (standing)->expires_us);
+
+      g_variant_builder_add_parsed (&reaches, "(false, [%s])", text);
+    }
   return g_variant_new (HW_CALLER_TYPE, hw_caller_get_account (self), self->may_all,
                         principal->name, standing != NULL ? hw_standing_get_name (standing) : "",
                         owner, standing != NULL ? hw_standing_get_token (standing)->token_id : 0,
@@ -140,6 +148,7 @@ hw_caller_import (HwCaller *self, GVariant *value, HwPrincipalTable *principals)
 {
   HwStanding *standing = self->standing = hw_standing_new (g_new0 (char *, 2));
   g_autoptr (GVariantIter) reaches = NULL;
+  g_autofree const char **expiry = NULL;
   const char *principal;
 
   g_variant_get (value, "(ub&sssta(bas))", &self->uid, &self->may_all, &principal, standing->names,
@@ -149,6 +158,9 @@ hw_caller_import (HwCaller *self, GVariant *value, HwPrincipalTable *principals)
        g_variant_iter_next (reaches, "(b^as)", &at->is_all, &at->patterns);
        at++)
     continue;
+  if (g_variant_iter_n_children (reaches) > HW_N_VERBS &&
+      g_variant_iter_next (reaches, "(b^a&s)", NULL, &expiry) && expiry[0] != NULL)
+    standing->expires_us = g_ascii_strtoll (expiry[0], NULL, 10);
   self->principal = hw_principal_table_intern (principals, principal, NULL);
   if (self->principal == NULL)
     self->principal = hw_principal_ref (principals->system);

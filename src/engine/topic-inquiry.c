@@ -28,7 +28,8 @@ static gboolean
 check_topics (const HwLog *log, char **patterns, const HwBatch *batch, GError **error)
 {
   for (guint i = 0; i < batch->events->len && hw_queue_checks_topics (batch); i++)
-    if (!hw_queue_check_topic (log, (const char *const *) patterns,
+    if (hw_queue_checks_topic (batch->events->pdata[i]) &&
+        !hw_queue_check_topic (log, (const char *const *) patterns,
                                hw_event_get_topic (batch->events->pdata[i]), error))
       return FALSE;
   return TRUE;

@@ -17,26 +17,37 @@ refuse (HwHttpRequest *request, const char *message)
   return FALSE;
 }
 
-gboolean
-hw_http_condition_check (HwHttpRequest *request)
+/* Returns: (nullable): why the condition cannot hold in any state. */
+static const char *
+find_contradiction (const HwHttpRequest *request)
 {
-  gboolean has_match;
+  gboolean has_match = hw_http_request_get_header (request, "If-Match") != NULL;
 
-  if (hw_http_request_is_get (request))
-    return TRUE;
-  has_match = hw_http_request_get_header (request, "If-Match") != NULL;
   if (has_match && !has_star (request, "If-Match"))
-    return refuse (request, "If-Match cannot hold, because headwayd has no entity tags; omit the "
-                            "header, or use If-Match: *");
+    return "If-Match cannot hold, because headwayd has no entity tags; omit the header, or use "
+           "If-Match: *";
   if (hw_http_request_is_method (request, "POST") || !has_star (request, "If-None-Match"))
-    return TRUE;
+    return NULL;
   if (has_match)
-    return refuse (request, "If-Match and If-None-Match: * cannot both hold; omit one of them");
+    return "If-Match and If-None-Match: * cannot both hold; omit one of them";
   if (!hw_http_request_is_method (request, "PUT") ||
       hw_http_request_is_below_bus (request, "topics"))
-    return refuse (request, "If-None-Match: * can only hold for the PUT of a bus, group, snapshot "
-                            "or presence; omit the header");
-  return TRUE;
+    return "If-None-Match: * can only hold for the PUT of a bus, group, snapshot or presence; omit "
+           "the header";
+  return NULL;
+}
+
+gboolean
+hw_http_condition_check (HwHttpRequest *request, gboolean needs_bus)
+{
+  const char *reason =
+    hw_http_request_is_get (request) || hw_http_request_is_method (request, "OPTIONS")
+      ? NULL
+      : find_contradiction (request);
+
+  if (reason != NULL && (!needs_bus || hw_http_request_lookup (request) != NULL))
+    refuse (request, reason);
+  return reason == NULL;
 }
 
 HwCondition

@@ -7,8 +7,10 @@
 
 G_BEGIN_DECLS
 
-/* Refuses a write whose condition cannot hold in any state. Returns: FALSE if it is answered. */
-gboolean hw_http_condition_check (HwHttpRequest *request);
+/* Refuses a write whose condition cannot hold in any state. A condition must not hide a 404 (RFC
+ * 9110, section 13.2.1), so call this once the route is found. @needs_bus: the route fails if its
+ * bus is missing. Returns: FALSE if it is answered. */
+gboolean hw_http_condition_check (HwHttpRequest *request, gboolean needs_bus);
 
 /* The condition of a PUT that has passed that check. */
 HwCondition hw_http_condition_get (const HwHttpRequest *request);

@@ -207,7 +207,8 @@ hw_http_operations_handle (HwHttpRequest *request)
     }
   call.id = (HwOperationId) (route - routes);
   operation = &hw_operations[call.id];
-  if (!hw_http_request_check_fields (request,
+  if (!hw_http_condition_check (request, call.id != HW_OPERATION_JOIN_GROUP) ||
+      !hw_http_request_check_fields (request,
                                      hw_operation_has_body (operation) ? NULL : operation->request,
                                      NULL))
     return;

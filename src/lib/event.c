@@ -218,6 +218,14 @@ install_schedule_options (GObjectClass *object_class)
      * Since: 0.5
      */
     { "time-zone", G_TYPE_STRING, offsetof (HeadwayEvent, time_zone), HW_WRITABLE },
+    /**
+     * HeadwayEvent:other-owner:
+     *
+     * Who has scheduled a listed event, or `NULL` if that was the caller.
+     *
+     * Since: 0.12
+     */
+    { "other-owner", G_TYPE_STRING, offsetof (HeadwayEvent, other_owner), HW_READ_ONLY },
   };
 
   hw_properties_install (object_class, properties, G_N_ELEMENTS (properties));
@@ -904,6 +912,7 @@ headway_event_finalize (GObject *object)
   g_free (self->reason);
   g_free (self->cron);
   g_free (self->time_zone);
+  g_free (self->other_owner);
   g_free (self->envelope);
   G_OBJECT_CLASS (headway_event_parent_class)->finalize (object);
 }

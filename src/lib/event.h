@@ -35,7 +35,8 @@ struct _HeadwayEvent
   gint64 at;
   guint64 every_ms;
   gint64 refused_at;
-  char *reason; /* owned, nullable, as are the next two */
+  char *reason; /* owned, nullable, as are the next three */
+  char *other_owner;
   char *cron;
   char *time_zone;
   int priority;

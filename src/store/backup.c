@@ -123,6 +123,21 @@ hw_backup_check_alone (const char *path, GError **error)
   return FALSE;
 }
 
+gboolean
+hw_backup_check_unmixed (const char *path, GError **error)
+{
+  g_autoptr (GMappedFile) file =
+    hw_backup_check_alone (path, NULL) ? NULL : g_mapped_file_new (path, FALSE, NULL);
+
+  if (file == NULL || g_mapped_file_get_length (file) <= HW_SQLITE_VERSIONS_OFFSET ||
+      g_mapped_file_get_contents (file)[HW_SQLITE_VERSIONS_OFFSET] != HW_SQLITE_VERSION_WITHOUT_WAL)
+    return TRUE;
+  g_set_error_literal (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA,
+                       "this is a backup, but the write-ahead log beside it is of the former "
+                       "database; restore the backup with \"headwayd --restore=FILE\" instead");
+  return FALSE;
+}
+
 /* Returns: (transfer full) (nullable): why a file of @size bytes with @header is unusable. */
 static char *
 find_header_fault (const guint32 *header, gint64 size)
@@ -308,10 +323,24 @@ hw_backup_stage (HwBackup *self, int fd, HwFolder *folder, GError **error)
   g_autoptr (GFile) file = g_file_new_for_path (path);
   g_autoptr (GInputStream) from = g_unix_input_stream_new (fd, FALSE);
   g_autoptr (GFileOutputStream) to = NULL;
+  g_autofree char *fault = NULL;
+  guint32 header[HEADER_WORDS] = {};
+  gsize length;
 
+  if (!g_input_stream_read_all (from, header, sizeof header, &length, NULL, error))
+    return FALSE;
+  /* The size is not known yet. */
+  fault = find_header_fault (header, length > 0 ? G_MAXINT64 : 0);
+  if (fault != NULL)
+    {
+      g_set_error_literal (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA, fault);
+      return FALSE;
+    }
   hw_backup_discard (folder);
   to = g_file_create (file, G_FILE_CREATE_PRIVATE, NULL, error);
-  if (to == NULL || g_output_stream_splice (G_OUTPUT_STREAM (to), from, 0, NULL, error) < 0)
+  if (to == NULL ||
+      !g_output_stream_write_all (G_OUTPUT_STREAM (to), header, length, NULL, NULL, error) ||
+      g_output_stream_splice (G_OUTPUT_STREAM (to), from, 0, NULL, error) < 0)
     return FALSE;
   if (fsync (g_file_descriptor_based_get_fd (G_FILE_DESCRIPTOR_BASED (to))) < 0)
     return hw_set_io_error (error, errno, "cannot write %s", path);

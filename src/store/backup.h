@@ -23,6 +23,9 @@ void hw_backup_clear (HwBackup *self);
 
 /* Fails if the file at @path has a write-ahead log, without which it lacks its last commits. */
 gboolean hw_backup_check_alone (const char *path, GError **error);
+/* Fails if the database @path is a backup that was copied beside the log of another database, which
+ * SQLite would apply to it. Precondition: this process has not opened @path. */
+gboolean hw_backup_check_unmixed (const char *path, GError **error);
 /* Reads the whole file at @path without changing it, and fills @self. */
 gboolean hw_backup_check (HwBackup *self, const char *path, GError **error);
 

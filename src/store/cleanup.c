@@ -86,6 +86,7 @@ hw_cleanup_back_up (HwStore *store, int fd, HwStoreDone done, gpointer user_data
   self->fd = fd;
   self->done = done;
   self->user_data = user_data;
+  hw_durable_note_closing (&HW_STATE_STORE (store)->durable);
   hw_commits_review (HW_STATE_STORE (store));
   hw_commits_wait (HW_STATE_STORE (store), TRUE, on_retention_applied, store);
   return TRUE;

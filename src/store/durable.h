@@ -30,8 +30,10 @@ typedef struct
   gboolean lacks_index; /* see HwTransaction, also for the next two */
   gboolean lacks_spare;
   gboolean can_delete;
-  guint64 used_bytes; /* of the database; 0 until a commit has succeeded */
-  double inflation;   /* how much more that is than the logs are estimated to take */
+  gboolean has_refused_events; /* in the last transaction, for lack of the spare file */
+  gboolean is_deleting;        /* a purge or a close still has rows to delete */
+  guint64 used_bytes;          /* of the database; 0 until a commit has succeeded */
+  double inflation;            /* how much more that is than the logs are estimated to take */
 } HwDurable;
 
 /* @records: of the last run. Logs that hw_durable_add() does not claim are deleted. */
@@ -52,8 +54,11 @@ void hw_durable_remove (HwDurable *self, HwLog *log);
 void hw_durable_retire (HwDurable *self, HwLog *log);
 /* Leaves alone the logs of the last run that hw_durable_add() has not claimed. */
 void hw_durable_keep_unclaimed (HwDurable *self);
-/* Whether deleted events are still in the database. @counts_retired: also those of a bus that
- * is being closed or still has readers. */
+/* Notes the buses that are being closed or still have readers. Those that follow do not count, or
+ * they could put off a backup for ever. */
+void hw_durable_note_closing (HwDurable *self);
+/* Whether deleted events are still in the database. @counts_retired: also those of the noted
+ * buses. */
 gboolean hw_durable_is_sweeping (HwDurable *self, gboolean counts_retired);
 
 /* As HwStoreInterface.put_held() and release(). */
@@ -71,7 +76,10 @@ void hw_durable_review_reserves (HwDurable *self);
 gboolean hw_durable_is_trimming (HwDurable *self, HwLog *log);
 
 /* Puts waiting batches and due deletions into @transaction. */
-void hw_durable_fill (HwDurable *self, HwTransaction *transaction, const HwBudget *budget);
+void hw_durable_fill (HwDurable *self,
+                      HwTransaction *transaction,
+                      const HwBudget *budget,
+                      gboolean has_records);
 /* Returns: (transfer none): the part of @log in @transaction, which is being filled. */
 HwPart *hw_durable_get_part (HwDurable *self, HwLog *log, HwTransaction *transaction);
 /* The transaction has ended. Returns: the HwTurnsEntry of each batch that is on the disk now, or

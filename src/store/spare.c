@@ -81,10 +81,17 @@ has_free (const HwSpare *self, guint64 bytes)
 void
 hw_spare_ensure (HwSpare *self, guint64 used_bytes)
 {
+  gint64 former = self->size;
+
+  if (self->is_capped || former >= SPARE_BYTES || (former < 0 && used_bytes < SPARE_BYTES) ||
+      !has_free (self, 2 * SPARE_BYTES) || resize (self, SPARE_BYTES) == 0)
+    return;
   /* A quota can leave less room than the file system reports. */
-  if (self->size < SPARE_BYTES && (self->size >= 0 || used_bytes >= SPARE_BYTES) &&
-      has_free (self, 2 * SPARE_BYTES) && resize (self, SPARE_BYTES) != 0)
+  self->is_capped = TRUE;
+  if (former < 0)
     abandon (self);
+  else
+    resize (self, former);
 }
 
 gboolean

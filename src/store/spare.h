@@ -18,8 +18,9 @@ G_BEGIN_DECLS
  */
 typedef struct
 {
-  int folder_fd; /* borrowed */
-  gint64 size;   /* -1: the file does not exist */
+  int folder_fd;      /* borrowed */
+  gint64 size;        /* -1: the file does not exist */
+  gboolean is_capped; /* it could not get its full size */
 } HwSpare;
 
 void hw_spare_init (HwSpare *self, const HwFolder *folder);

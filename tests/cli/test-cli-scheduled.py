@@ -43,6 +43,17 @@ class Scheduled(Case):
         )
         self.assertEqual((self.scheduled(), self.run_headway("log", "b")[0]), ([], ""))
 
+    def test_a_copied_transient_value_ends_with_the_copy(self):
+        self.run_headway(
+            "pub", "bar", "status", "--lines", "--retain", "--transient", stdin="playing\n"
+        )
+        values = self.run_headway("sub", "bar", "--after=0", "--count=1", "--json")[0]
+        self.run_headway("pub", "copy", "--ndjson", stdin=values)
+        self.assertEqual(
+            self.run_headway("sub", "copy", "--after=0", "--count=2", "--data")[0].split(),
+            ["playing", "null"],
+        )
+
     def test_run_publishes_a_copy(self):
         self.run_headway("pub", "b", "t", "7", "--every=1d", "--in=1h", "--key=k")
         before = self.scheduled()

@@ -171,6 +171,7 @@ def adopt(path, mixin, *names):
 
 adopt("groups/test-states.py", OverHttp, "ListTest", "TrackTest")
 adopt("groups/test-results.py", OverHttp, "ResultTest")
+adopt("groups/test-confirmations.py", OverHttp, "RecurrenceTest")
 adopt("groups/test-history.py", OverHttp, "AttemptTest", "LaneDepthTest", "RunScheduledTest")
 adopt("groups/test-purge.py", OverHttp, "PurgeTest")
 adopt("timed/test-daemon.py", OverCommand, "RestartTest")

@@ -64,6 +64,39 @@ class TimedTest(ClusterCase):
         self.assertEqual(set(a.values()), {"x", "y"})
 
     @long
+    def test_the_leader_refuses_the_events_of_an_expired_token_unless_it_was_renewed(self):
+        a, b = self.led_pair()
+        for name in "renewed", "expired":
+            order = {"name": name, "rights": "publish jobs", "expires": "3s"}
+            bearer = {"Authorization": f'Bearer {b.request("POST", "/tokens", order)[1]["token"]}'}
+            event = {"topic": "t", "data": name, "delayMs": 3_600_000, "key": name}
+            b.call("POST", "/events", event, **bearer)
+        wait_until(lambda: "token expired: expired" in b.daemon.errors(), "the expiry")
+        b.shell("headway token renew renewed --expires=1h")
+        a.stop()
+        wait_until(lambda: b.ask("GET", "/scheduled")[0] == 200, "the new leader")
+        for name in "expired", "renewed":
+            b.call("POST", "/scheduled/advance", {"key": name})
+        b.wait_for(1)
+        self.assertEqual(read_data(b), ["renewed"])
+        (refused,) = b.call("GET", "/scheduled?state=refused")["events"]
+        self.assertIn('"expired" has expired', refused["reason"])
+
+    def test_a_revocation_through_the_api_cancels_the_events_of_its_token(self):
+        _, b = self.led_pair()
+        token = b.request("POST", "/tokens", {"name": "app", "rights": "publish jobs"})[1]["token"]
+        event = {"topic": "t", "data": 1, "delayMs": 3_600_000}
+        b.call("POST", "/events", event, Authorization=f"Bearer {token}")
+        self.assertEqual(b.request("DELETE", "/tokens/app"), (204, None))
+        self.assertEqual(b.call("GET", "/scheduled")["events"], [])
+
+    def test_the_target_of_reports_is_missing_only_if_the_database_lacks_it(self):
+        a, b = self.led_pair()
+        refusal = a.call("PUT", "/groups/g", {"reportTo": "r"}, 400)
+        self.assertIn("the cluster has no bus", refusal["error"])
+        b.request("PUT", "/bus/r", {"storage": "cluster"})
+        a.call("PUT", "/groups/g", {"reportTo": "r"}, 201)
+
     def test_an_expired_token_for_a_cluster_bus_is_not_revoked_to_make_room(self):
         a, _ = self.led_pair("[access]\nrule = token:ruled manage jobs\n")
         for name, bus in ("member", "jobs"), ("ruled", "other"), ("local", "other"):

@@ -659,10 +659,18 @@ class MixedTest(ExpiryCase):
         new = self.machine("new").join(whenFull="refuse")
         new.call("PUT", "/groups/plain", {}, 201)
         old = self.old_machine().join()
-        command = "headway group create jobs g --lane-depth=2"
-        self.assertIn("0.11", new.shell(command, 1))
+        old.call("GET", "/groups/plain")
+        options = {"laneDepth": 2}
+
+        def is_refused():
+            """The leader learns of a session at its next poll."""
+            answer = new.ask("PUT", "/groups/probe", {**options, "from": "now"})[1]
+            new.ask("DELETE", "/groups/probe")
+            return "upgrade the others first" in answer.get("error", "")
+
+        wait_until(is_refused, "the refusal")
         old.stop()
-        new.shell(command)
+        wait_until(lambda: new.request("PUT", "/bus/jobs/groups/g", options)[0] == 201, "the group")
         with running_release(self.release):
             old.start()
         old.join()

@@ -198,7 +198,7 @@ tests:
         alertname: HeadwayQueueFull
         exp_alerts:
           - exp_labels: {instance: full, reason: full, severity: warning}
-            exp_annotations: {summary: 'A queue on full is full, and has refused jobs. See headway_queue_room_bytes.'}
+            exp_annotations: {summary: 'A queue on full is full, and has refused or held up jobs. See headway_queue_room_bytes.'}
       - {eval_time: 25m, alertname: HeadwayQueueFull}
 
   - name: a job that hangs until it ends, but no group that is always busy with short jobs

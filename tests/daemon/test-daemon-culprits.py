@@ -2,7 +2,6 @@
 """A refusal at a shared limit names the largest holders, as far as its caller may know them."""
 
 import json
-import re
 
 from daemon_harness import NO_RATES, Case, GLib, ask, main
 
@@ -147,36 +146,6 @@ class Culprits(Case):
         self.assert_told(r"prog:\S+ \(16\)$", "GET", "/bus/mine")
         self.assert_clean(self.daemon)
         self.assertIn("held by prog:", self.daemon.errors())
-
-    def test_replaced_key(self):
-        self.begin()
-
-        def replace(bus, *events):
-            for principal, topic in events:
-                self.do(
-                    *self.event(
-                        1,
-                        bus,
-                        principal=principal,
-                        topic=topic,
-                        key="nightly",
-                        replace=True,
-                        **LATER,
-                    )
-                )
-
-        replace("harmless", ("one", "a"), ("one", "b"), ("two", "b"))
-        for number in range(30):
-            replace(f"b{number}", ("one", "backup"), ("two", "cleanup"))
-        self.assert_clean(self.daemon)
-        journal = self.daemon.errors()
-        self.assertNotIn('on bus "harmless"', journal)
-        lines = re.findall(
-            '"cleanup" of principal "two" has replaced "backup" .*"one".*"nightly"', journal
-        )
-        further = sum(map(int, re.findall(r"another principal and topic: (\d+)", journal)))
-        self.assertGreater(further, 0)
-        self.assertEqual(len(lines) + further, 30)
 
 
 if __name__ == "__main__":

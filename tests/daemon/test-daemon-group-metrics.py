@@ -3,6 +3,7 @@
 """How an operator sees trouble with jobs: the metrics of each group, their alert rules, and
 `headway top`.
 """
+import json
 import contextlib
 import os
 import pathlib
@@ -101,7 +102,7 @@ class MetricsTest(JobsCase):
         self.call("DELETE", "b")
         wait_until(lambda: 'bus="b"' not in self.scrape(), "the store to take the close")
 
-    def test_queues_have_series_without_a_group_for_those_who_may_use_them(self):
+    def test_queues_have_series_without_a_group(self):
         def queues(token=None):
             return re.findall(r'(?m)^headway_queue_room_bytes{bus="(.+)"}', self.scrape(token))
 
@@ -111,7 +112,7 @@ class MetricsTest(JobsCase):
         for bus in "headquarters", "secret":
             self.call("PUT", bus, QUEUE)
         self.assertEqual(queues(), ["headquarters", "secret"])
-        self.assertEqual(queues(self.token("some", "subscribe head*")), ["headquarters"])
+        self.assertEqual(queues(self.token("some", "subscribe headway")), queues())
         self.assertEqual(self.value("queues_unlabeled"), 0)
 
     def test_the_oldest_running_job_is_the_one_that_started_first(self):
@@ -137,20 +138,21 @@ class MetricsTest(JobsCase):
         self.settle(G, "ack", [second])
         self.assertLessEqual(age(), time.monotonic() - start + 0.1)
 
-    def test_a_caller_sees_only_the_groups_of_its_buses(self):
-        self.begin()
-        for bus in "headquarters", "secret":
-            self.call("PUT", bus, {})
-            self.call("PUT", f"{bus}/groups/g", {})
-        self.assertEqual(
-            self.labeled(self.token("all", "subscribe *")), {("headquarters", "g"), ("secret", "g")}
-        )
-        self.assertEqual(
-            self.labeled(self.token("some", "subscribe head*")), {("headquarters", "g")}
-        )
-        text = self.scrape(self.token("none", "subscribe headway"))
-        self.assertNotIn("bus=", text)
-        self.assertIn("\nheadway_groups_unlabeled 0\n", text)
+    def test_the_bus_headway_is_enough_for_all_series_and_gives_no_event(self):
+        self.begin_jobs("a")
+        token = self.token("prometheus", "subscribe headway")
+        self.assertEqual(self.labeled(token), {("b", "g")})
+        self.assertEqual(self.ask("GET", "b/log", token=token)[0], 403)
+
+    def test_a_stream_that_waits_at_a_full_queue_counts_as_a_refusal(self):
+        self.begin_jobs("", {**QUEUE, "keepBytes": MIB})
+        self.fill_queue("b", 30_000, "a")
+        connection = self.enterContext(contextlib.closing(self.daemon.http()))
+        line = json.dumps(event(60_000, principal="a"))
+        connection.request("POST", "/bus/b/events", line, {"Content-Type": "application/x-ndjson"})
+        wait_until(lambda: self.value('publish_rejected_total{reason="full"}') == 2, "the count")
+        self.work_off(G)
+        self.assertEqual(connection.getresponse().status, 200)
 
     def test_an_account_with_too_many_groups_displaces_only_its_own(self):
         self.begin()

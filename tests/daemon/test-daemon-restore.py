@@ -175,6 +175,26 @@ class Restoring(RestoreCase):
         self.restore()
         self.assert_restored()
 
+    def test_a_backup_that_was_copied_beside_an_old_log_is_refused(self) -> None:
+        self.prepare(signal.SIGKILL)
+        shutil.copy(self.backup, self.database)
+        status, text = self.run_headwayd("--no-dbus", f"--runtime-dir={self.top}/run")
+        self.assertEqual(status, 1, text)
+        self.assertIn("--restore", text)
+        self.restore()
+        self.assert_restored()
+
+    def test_reading_a_backup_needs_no_files_beside_it(self) -> None:
+        self.prepare()
+        self.assertEqual(query(self.backup, "PRAGMA journal_mode"), [("delete",)])
+
+    def test_a_wrong_input_is_refused_before_its_end(self) -> None:
+        command = [HEADWAYD, f"--state-dir={self.state}", "--restore=-"]
+        with subprocess.Popen(command, stdin=subprocess.PIPE, stderr=subprocess.PIPE) as process:
+            os.write(process.stdin.fileno(), b"x" * PAGE)
+            self.assertEqual(process.wait(PATIENCE), 1)
+            self.assertIn(b"not a database", process.stderr.read())
+
     def test_a_running_headwayd_keeps_its_database(self) -> None:
         self.prepare()
         self.launch()

@@ -75,7 +75,8 @@ class TokenTest(AccessCase):
         self.run_system("everyone publish,subscribe,manage a*")
         user = self.client_of(1)
         self.token("roots", "publish a", "1s")
-        self.ask("PUT", "/bus/a", **bearer(self.own_token()))
+        for bus in "a", "a-reports":
+            self.ask("PUT", f"/bus/{bus}", **bearer(self.own_token()))
         self.ask("PUT", "/bus/a/groups/of-root", {}, **bearer(self.own_token()))
         for name, method, path, body in (("group", "PUT", "/bus/a/groups/g", {}),
                                          ("reporter", "PUT", "/bus/a/groups/of-root", {"reportTo": "a-reports"}),

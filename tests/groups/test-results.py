@@ -411,7 +411,9 @@ class ReportTest(JobsCase):
         self.call("PUT", "r", DURABLE)
         token = self.token("reporter", "work,publish * a")
         self.call("PUT", "b/groups/own", {"topics": ["a"], "reportTo": "r"}, token)
+        self.call("PUT", "missing", {})
         self.call("PUT", G, {"reportTo": "missing"})
+        self.call("DELETE", "missing")
         self.publish("a")
         self.cancel(all=True)
         wait_until(lambda: self.log("r"), "the report")
@@ -430,6 +432,21 @@ class ReportTest(JobsCase):
             (3, 404),
         )
         wait_until(lambda: 'there is no bus "missing"' in self.daemon.errors(), "the journal")
+
+    def test_a_new_target_that_is_missing_or_forbidden_is_refused(self):
+        self.begin_reports([])
+        token = self.token("manager", "manage b")
+        for group, target, caller, cause in (
+            (G, "later", None, "create it first"),
+            ("b/groups/new", "later", None, "create it first"),
+            ("b/groups/new", "r", token, "may not publish"),
+        ):
+            status, answer = self.ask("PUT", group, {"reportTo": target}, caller)
+            self.assertEqual(status, 400, answer)
+            self.assertIn(cause, answer["error"])
+        self.assertEqual([group["reportTo"] for group in self.call("GET", "b/groups")], ["r"])
+        self.call("DELETE", "r")
+        self.call("PUT", G, {"reportTo": "r"})
 
     def test_a_cycle_is_refused(self):
         self.begin_reports("")

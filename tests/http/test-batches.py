@@ -123,7 +123,7 @@ class LineTest(Case):
 
     def test_a_malformed_line_fails_alone(self):
         malformed = [
-            *("{", "", "[]", "1", '{"bus":"a","bus":"a","events":[]}'),
+            *("{", "[]", "1", '{"bus":"a","bus":"a","events":[]}'),
             *({"bus": "a"}, {"events": []}, {"bus": 1, "events": []}, {"bus": "a", "events": {}}),
             *(batch("a/b", 1), batch("a\0b", 1), batch("a", 1, more=1)),
             *(batch("a", 1, key="a b"), batch("a", 1, key=1)),
@@ -133,6 +133,10 @@ class LineTest(Case):
         *refused, last = self.results(*malformed, batch("a", 2))
         self.assertEqual([result["status"] for result in refused], [400] * len(malformed))
         self.assertEqual((last, self.stored("a")), (ids(1), [2]))
+
+    def test_blank_lines_have_no_result_but_count(self):
+        body = b"\n" + encode([batch("a", 1)]) + b"\n \r\n" * 300
+        self.assertEqual(read(self.send(body)), {2: ids(1)})
 
     def test_each_line_has_its_own_key_even_after_a_crash(self):
         def send_round(number, **headers):

@@ -141,6 +141,7 @@ class RouteTest(GroupCase):
 
     def test_the_description_of_a_group_can_be_put_back(self):
         self.publish(1)
+        self.ask("PUT", "/bus/r", status=201)
         for group, options in (
             ("all", {}),
             ("some", {"topics": ["t"], "types": ["message"], "rate": "5/s", "reportTo": "r"}),
@@ -324,6 +325,19 @@ class ConditionTest(GroupCase):
         self.assertEqual((self.ask("GET", "/bus/b", **tagged), self.ask("GET", GROUP)), before)
         self.assertEqual(self.ask("PUT", GROUP, {"attempts": 9}, **self.PRESENT)["attempts"], 9)
         self.ask("DELETE", GROUP, None, 204, **self.PRESENT)
+
+    def test_a_condition_hides_no_missing_route_or_bus(self):
+        self.publish(1)
+        for method, path, status in (
+            ("DELETE", "/bus/missing", 404),
+            ("PUT", "/bus/missing/snapshot", 404),
+            ("DELETE", "/bus/missing/groups/g", 404),
+            ("PUT", "/bus/b/nothing", 404),
+            ("PUT", "/nothing", 404),
+            ("OPTIONS", "/bus/b/events", 200),
+        ):
+            answer = self.headwayd.http(method, path, **{"If-Match": '"1"'})
+            self.assertEqual(answer.status, status, path)
 
     def test_only_one_of_several_creators_wins(self):
         def put(path, body):

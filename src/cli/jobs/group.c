@@ -394,19 +394,6 @@ delete_group (const Request *request)
   return request->json ? hw_cli_print_line (json->str) : HW_CLI_EXIT_OK;
 }
 
-static void
-warn_if_missing (HeadwayClient *client, const char *bus)
-{
-  g_autoptr (GError) error = NULL;
-  [[maybe_unused]] g_autoptr (GVariant) info =
-    headway_client_describe_bus (client, bus, NULL, &error);
-
-  if (g_error_matches (error, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_BUS))
-    hw_cli_say (
-      _ ("bus \"%s\" does not exist, and reports do not create it; run: headway create %s"), bus,
-      bus);
-}
-
 /* Creates or changes the group @name. Only `group create` passes @is_new, so that the other actions
  * do not create a group from a mistyped name. */
 static int
@@ -421,8 +408,6 @@ put_group (const Request *request, const char *name, GVariant *options, gboolean
 
   if (group == NULL)
     return hw_cli_fail (error);
-  if (request->options.report_to != NULL && *request->options.report_to != '\0')
-    warn_if_missing (request->client, request->options.report_to);
   hw_dict_append_json (json, hw_group_fields, group, FALSE);
   return request->json ? hw_cli_print_line (json->str) : HW_CLI_EXIT_OK;
 }

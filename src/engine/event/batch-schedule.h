@@ -22,6 +22,7 @@ typedef struct
    * converts it to the clock of the database. */
   gboolean is_delayed;
   gboolean replaces;    /* the batch's key names a scheduled event, which this event replaces */
+  gboolean has_twin;    /* set by the engine: another owner repeats this key and topic too */
   gboolean is_volatile; /* set by the engine to tell the publisher that the bus is in memory */
 
   gboolean is_due; /* the event was scheduled and is now due; all such batches keep their order */

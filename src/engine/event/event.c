@@ -16,6 +16,7 @@
 /* The member of `_meta` that names the handler which has changed the data (decision 158). */
 #define REWRITTEN_BY "rewrittenBy"
 #define TTL_MS       "ttlMs"
+#define TRANSIENT    "transient"
 #define JOB_PRIORITY "jobPriority"
 
 /* Bodies up to this size are written on the stack first. So the event gets a block of the exact
@@ -448,12 +449,13 @@ event_build_marked (HwPublication publication, const char *rewriter, guint flags
   return event_build (&publication, flags | HW_EVENT_HAS_META, now);
 }
 
-/* The time to live is kept in `_meta`, so every store has it wherever it has the value. */
+/* The lifetime of a value is kept in `_meta`, so every store and every copy has it. */
 static HwEvent *
 event_build_expiring (HwPublication publication, guint flags, HwInstant now, GError **error)
 {
   g_autofree char *json = g_strdup_printf ("%" G_GINT64_FORMAT, publication.ttl_ms);
   [[maybe_unused]] g_autofree char *meta = NULL;
+  [[maybe_unused]] g_autofree char *next_meta = NULL;
 
   if (!publication.is_retained)
     {
@@ -469,8 +471,8 @@ event_build_expiring (HwPublication publication, guint flags, HwInstant now, GEr
                                json);
       return NULL;
     }
-  if (publication.ttl_ms > 0)
-    meta = set_meta_member (&publication, TTL_MS, json);
+  meta = set_meta_member (&publication, TTL_MS, publication.ttl_ms > 0 ? json : NULL);
+  next_meta = set_meta_member (&publication, TRANSIENT, publication.is_transient ? "true" : NULL);
   flags |= (publication.ttl_ms > 0 ? HW_EVENT_HAS_TTL : 0) |
            (publication.is_transient ? HW_EVENT_TRANSIENT : 0);
   return event_build_marked (publication, NULL, flags, now);
@@ -488,7 +490,10 @@ claims_member (const HwPublication *publication)
   hw_json_iter_init (&iter,
                      &(HwJson){ publication->meta, publication->meta_length, HW_JSON_OBJECT });
   while (hw_json_iter_next (&iter, &name, &value))
-    if (hw_json_string_equals (&name, REWRITTEN_BY) || hw_json_string_equals (&name, JOB_PRIORITY))
+    if (hw_json_string_equals (&name, REWRITTEN_BY) ||
+        hw_json_string_equals (&name, JOB_PRIORITY) ||
+        (publication->is_retained &&
+         (hw_json_string_equals (&name, TTL_MS) || hw_json_string_equals (&name, TRANSIENT))))
       return TRUE;
   return FALSE;
 }
@@ -501,7 +506,7 @@ event_build_with_members (HwPublication publication, guint flags, HwInstant now,
     publication.priority != 0 ? g_strdup_printf ("%d", publication.priority) : NULL;
   [[maybe_unused]] g_autofree char *meta = set_meta_member (&publication, JOB_PRIORITY, json);
 
-  if (publication.ttl_ms != 0 || publication.is_transient)
+  if (publication.ttl_ms != 0 || publication.is_transient || publication.is_retained)
     return event_build_expiring (publication, flags, now, error);
   return event_build_marked (publication, NULL, flags, now);
 }

@@ -247,10 +247,14 @@ hw_group_add_result (HwGroup *self, const HwJobFacts *job, const char *text, con
 }
 
 gboolean
-hw_group_wants_remains (const HwGroup *self, guint64 id)
+hw_group_wants_remains (HwGroup *self, guint64 id)
 {
   return id < hw_groups_get_first_kept (self->groups) &&
-         self->groups->result_pool->bytes < get_capacity (self->groups) / 2;
+         self->groups->result_pool->bytes < get_capacity (self->groups) / 2 &&
+         fits (self,
+               (HwCost){ hw_group_measure (self, HW_COST_TEXTS, 1, 0).memory,
+                         .bus_disk = measure_overdraft (self, OVERHEAD) },
+               HW_PRIORITY_OPTIONAL);
 }
 
 /* Brings the charge for the results of @group up to date. Returns: whether some of them have to go,

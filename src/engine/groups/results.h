@@ -47,7 +47,7 @@ void hw_group_add_result (HwGroup *self,
                           const char *reason);
 /* Whether the job @id should leave an empty result, which keeps its topic and principal known. That
  * is so if its event has left the history, as after a purge, and there is ample room. */
-gboolean hw_group_wants_remains (const HwGroup *self, guint64 id);
+gboolean hw_group_wants_remains (HwGroup *self, guint64 id);
 gboolean hw_group_load_result (HwGroup *self, guint64 time_us, const char *text);
 /* Keeps @attempt of the job @id, if necessary at the expense of older attempts. */
 void hw_group_add_attempt (HwGroup *self, guint64 id, const HwAttempt *attempt);

@@ -70,7 +70,8 @@ hw_group_get_status (HwGroup *self, guint64 id, const HwEvent *event)
   queue = hw_job_queue_find (self, hw_origin_of_event (event));
   if (id > self->queues->ack_floor && queue != NULL && id > queue->dispatched_id)
     return HW_STATUS_WAITING;
-  return id > self->finished->unknown_id && id >= hw_groups_get_first_kept (self->groups)
+  return (id > self->finished->unknown_id && id >= hw_groups_get_first_kept (self->groups)) ||
+             hw_group_has_done_attempt (self, id)
            ? HW_STATUS_DONE
            : HW_STATUS_UNKNOWN;
 }

@@ -172,7 +172,8 @@ static const HwMetricFamily families[] = {
     HW_METRIC_COUNTER,
     HW_METRIC_PUBLISH_REJECTED,
     { &by_reject },
-    "Publish calls that were rejected as a whole.",
+    "Publish calls that were rejected as a whole. A stream that waits at a full queue counts once "
+    "a minute.",
   },
   {
     "headway_rate_limiter_keys",

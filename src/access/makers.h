@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Lets a token lose the names of its maker that the user database no longer has. Only names count
+ * that the database has confirmed at the first check, because a process can also get a user or a
+ * group from elsewhere. A name that returns counts again, so an outage does no lasting harm.
+ *
+ * A maker is the `issuer` of a token's standing. The outcome of the first check is among its names,
+ * with a prefix that no rule can have, so that it is stored with them. */
+#pragma once
+
+#include "engine/caller.h"
+
+G_BEGIN_DECLS
+
+/* Adds @maker to a table of hw_accounts_new_table(), unless it needs no check. */
+void hw_maker_enter (const HwStanding *maker, GHashTable *table);
+/* Applies the answer in @table. @is_first: (out): the names have changed, and have to be stored.
+ * Returns: whether the rights of @maker may have changed. */
+gboolean hw_maker_update (HwStanding *maker, GHashTable *table, gboolean *is_first);
+/* Gives the maker of a renewed token the names that @former has lost or can lose. */
+void hw_maker_inherit (HwStanding *maker, const HwStanding *former);
+
+G_END_DECLS
