@@ -121,7 +121,7 @@ hw_cli_sub (HwCli *cli, char **argv)
     "BUS [PATTERN...]",
     _ ("Print the events of a bus as they are published. Without a pattern, all topics match."),
     _ ("In a pattern, * matches one segment of a topic, and a trailing .* matches one or more.\n"
-       "The command resumes after a restart of headwayd, and exits with status 0 when the bus is "
+       "The command resumes after a restart of headwayd, and exits when the bus is "
        "closed."),
     1,
     1 + HW_PATTERNS_MAX,

@@ -203,7 +203,7 @@ class Lines:
         # A launcher may repeat the signal.
         for number in signal.SIGSTOP, signal.SIGINT, signal.SIGTERM, signal.SIGCONT:
             writer.process.send_signal(number)
-        self.assertEqual(writer.wait_exit(), 0)
+        self.assertIn(-writer.wait_exit(), (signal.SIGINT, signal.SIGTERM))
         self.assertEqual(writer.wait_lines(1), ["1-3 3"])
 
     def test_half_a_line_is_not_published(self):
@@ -219,7 +219,7 @@ class Lines:
                 if is_writer_gone:
                     writer.process.stdin.close()
                 writer.process.send_signal(number)
-                self.assertEqual(writer.wait_exit(), 1)
+                self.assertEqual(writer.wait_exit(), -number)
                 self.assertRegex(writer.wait_lines(1)[0], r"\A(\d+)-\1 1\Z")
                 writer.wait_error("line 2 and the rest of the input were not published")
 

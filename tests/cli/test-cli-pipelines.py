@@ -65,21 +65,22 @@ class InterruptedImport(PipelineCase):
             message = errors.read().splitlines()[-1]
         return process.wait(PATIENCE), int(process.stdout.read().split()[1]), message
 
-    def check_fails(self, outcome, n_published):
+    def check_fails(self, outcome, n_published, number=signal.SIGINT):
         message = f"line {n_published + 1} and the rest of the input were not published"
-        self.assertEqual(outcome, (1, n_published, f"headway: interrupted; {message}"))
+        self.assertEqual(outcome, (-number, n_published, f"headway: interrupted; {message}"))
 
     def test_lines_that_were_not_read(self):
         line = '{"data":1}'.ljust(PIECE_BYTES // 4 - 1) + "\n"
         for option in "--lines", "--json-lines", "--ndjson":
             for number in signal.SIGINT, signal.SIGTERM:
-                self.check_fails(self.interrupt(option, line * 5, number), 4)
+                self.check_fails(self.interrupt(option, line * 5, number), 4, number)
 
     def test_lines_that_wait_in_a_pipe(self):
         line = "1".ljust(PIECE_BYTES // 4 - 1) + "\n"
         for number in signal.SIGINT, signal.SIGTERM:
-            self.check_fails(self.interrupt("--lines", line * 5, number, is_pipe=True), 4)
-            self.assertEqual(self.interrupt("--lines", line * 4, number, is_pipe=True)[:2], (0, 4))
+            self.check_fails(self.interrupt("--lines", line * 5, number, is_pipe=True), 4, number)
+            outcome = self.interrupt("--lines", line * 4, number, is_pipe=True)
+            self.assertEqual(outcome[:2], (-number, 4))
 
     def test_a_last_line_without_a_newline(self):
         self.check_fails(self.interrupt("--lines", "a\nb"), 1)
@@ -88,22 +89,68 @@ class InterruptedImport(PipelineCase):
     def test_a_value_of_several_lines(self):
         self.check_fails(self.interrupt("--json-lines", "1\n[\n2,\n"), 1)
 
-    def test_a_file_that_was_published_whole_is_a_success(self):
-        self.assertEqual(self.interrupt("--lines", "a\nb\n")[:2], (0, 2))
+    def test_a_file_that_was_published_whole_has_no_line_left(self):
+        status, n_published, message = self.interrupt("--lines", "a\nb\n")
+        self.assertEqual((status, n_published), (-signal.SIGINT, 2))
+        self.assertNotIn("interrupted", message)
+
+
+class WaitingImport(PipelineCase):
+    def stop_while_waiting(self, text, number):
+        """Returns the number of published lines, and the messages after the one about waiting."""
+        (self.home / "input").write_text(text)
+        with open("input", "rb") as file:
+            writer = Program(self.command("pub", "b", "t", "--lines"), self.env, stdin=file)
+        self.programs.append(writer)
+        writer.wait_error("waiting to resume")
+        writer.process.send_signal(number)
+        self.assertEqual(writer.wait_exit(), -number)
+        return int(writer.out[0].split()[1]), writer.err[1:]
+
+    def test_one_signal_ends_the_wait_for_a_guard(self):
+        self.headway("create", "b")
+        command = "handle", "b", "--phase=pre", "--name=guard", "--timeout=15s", "--", "true"
+        guard = self.start(*command)
+        guard.wait_error("registered on bus")
+        guard.process.terminate()
+        guard.wait_exit()
+        n_published, (message,) = self.stop_while_waiting("a\nb\nc\n", signal.SIGINT)
+        self.assertEqual(n_published, 0)
+        self.assertRegex(message, "interrupted at line 1; .* not published: 3, .* the first 3$")
+
+    def test_one_signal_ends_the_wait_at_a_full_queue(self):
+        """The lines fit into one read, but not into the window of the publisher."""
+        self.headway("create", "b", "--queue", "--keep-bytes=1M")
+        self.headway("group", "create", "b", "g")
+        n_published, (message,) = self.stop_while_waiting("x\n" * 32000, signal.SIGTERM)
+        n_left = 32000 - n_published
+        self.assertRegex(message, f"at line {n_published + 1}; .*: {n_left}, .* the first 8192$")
+
+
+class WaitingImportOverHttp(WaitingImport):
+    http = True
+    test_one_signal_ends_the_wait_for_a_guard = None  # `handle` needs D-Bus
 
 
 class StoppedReader(PipelineCase):
-    def test_only_sigint_before_the_count_is_a_failure(self):
+    def test_a_signal_before_the_count_ends_the_command(self):
         self.headway("pub", "b", "t", "1")
         for options, number, status in (
-            (["--count=2"], signal.SIGINT, 1),
-            (["--count=2"], signal.SIGTERM, 0),
+            (["--count=2"], signal.SIGINT, -signal.SIGINT),
+            (["--count=2"], signal.SIGTERM, -signal.SIGTERM),
             ([], signal.SIGINT, 0),
         ):
             reader = self.start("sub", "b", "--after=0", *options)
             reader.wait_lines(1)
             reader.process.send_signal(number)
             self.assertEqual(reader.wait_exit(), status)
+
+    def test_a_close_before_the_count_is_a_failure(self):
+        for options, status in ([], 1), (["--data"], 1), (["--type=session_closed"], 0):
+            self.headway("create", "b")
+            reader = self.subscribe("b", "--count=1", *options)
+            self.headway("close", "b")
+            self.assertEqual(reader.wait_exit(), status, options)
             self.assertEqual("before --count was reached" in "".join(reader.err), status == 1)
 
     def stop_at_a_full_pipe(self, number, *arguments):
@@ -122,7 +169,7 @@ class StoppedReader(PipelineCase):
         self.headway("pub", "b", "t", "--lines", stdin=line * 100)
         for arguments, number, expected in (
             (["sub", "b", "--after=0"], signal.SIGTERM, 0),
-            (["sub", "b", "--after=0", "--count=100"], signal.SIGINT, 1),
+            (["sub", "b", "--after=0", "--count=100"], signal.SIGINT, -signal.SIGINT),
             (["log", "b", "--follow"], signal.SIGINT, 0),
             (["log", "b"], signal.SIGTERM, -signal.SIGTERM),
         ):

@@ -72,10 +72,8 @@ hw_run_die_of_signal (void)
 {
   int number = hw_run_get_signal ();
 
-  if (number != SIGINT && number != SIGPIPE)
-    return;
-  (void) signal (number, SIG_DFL);
-  (void) raise (number);
+  if (number == SIGINT || number == SIGPIPE)
+    hw_cli_die_of_signal (number);
 }
 
 void
