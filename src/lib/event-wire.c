@@ -12,6 +12,7 @@
 #include "lib/event.h"
 
 #include <glib/gi18n-lib.h>
+#include <time.h>
 
 /* --- Reading -------------------------------------------------------------------------------- */
 
@@ -475,6 +476,30 @@ check_text (const char *name, const char *text, HeadwayError code, GError **erro
          hw_failure_refuse (error, code, _ ("\"%s\" of the event is not valid UTF-8"), name);
 }
 
+/* Checks a whole year, because zones such as Europe/London equal UTC only in winter. */
+static gboolean
+is_local_zone_utc (void)
+{
+  time_t at = time (NULL);
+  struct tm local;
+
+  tzset ();
+  for (guint month = 0; month < 12; month++, at += 31 * 24 * 60 * 60)
+    if (localtime_r (&at, &local) == NULL || local.tm_gmtoff != 0)
+      return FALSE;
+  return TRUE;
+}
+
+/* headwayd reads an expression without a zone in UTC, whereas its author probably means local time.
+ * The hour is fixed if its field does not begin with `*`, and in all macros but @hourly. */
+static gboolean
+needs_zone (const char *cron)
+{
+  return g_regex_match_simple ("^\\s*(@(?!hourly)|[^@\\s]\\S*\\s+[^*\\s])", cron,
+                               G_REGEX_CASELESS | G_REGEX_RAW, 0) &&
+         !is_local_zone_utc ();
+}
+
 gboolean
 hw_draft_check (const HeadwayEvent *draft, GError **error)
 {
@@ -489,6 +514,11 @@ hw_draft_check (const HeadwayEvent *draft, GError **error)
     return hw_failure_refuse (
       error, HEADWAY_ERROR_INVALID_OPTION,
       _ ("\"at\" is in microseconds since 1970, not in seconds or milliseconds"));
+  if (draft->cron != NULL && draft->time_zone == NULL && needs_zone (draft->cron))
+    return hw_failure_refuse (
+      error, HEADWAY_ERROR_INVALID_OPTION,
+      _ ("a cron expression with a fixed hour needs a time zone, because the local one is not UTC; "
+         "set time-zone to a name such as Europe/Berlin, or to UTC"));
   return check_json (draft->data != NULL ? draft->data : "", error) &&
          (draft->meta == NULL || check_json (draft->meta, error)) &&
          check_text ("topic", draft->topic, HEADWAY_ERROR_INVALID_TOPIC, error) &&

@@ -213,7 +213,9 @@ install_schedule_options (GObjectClass *object_class)
      * HeadwayEvent:time-zone:
      *
      * The IANA name of the time zone of [property@Headway.Event:cron], such as `Europe/Berlin`.
-     * `NULL` stands for UTC.
+     * `NULL` stands for UTC. Unless that is also the zone of the program, an expression with a
+     * fixed hour, such as `30 7 * * *` or `0 9-17 * * *`, is then refused with
+     * `HEADWAY_ERROR_INVALID_OPTION`.
      *
      * Since: 0.5
      */

@@ -34,6 +34,23 @@ class Timed(Case):
             ],
         )
 
+    def test_a_fixed_hour_needs_a_zone_unless_the_local_one_is_utc(self):
+        fixed = ["30 7 * * *", " */5\t9-17 * * *", "@daily"]
+        for zone, refused in ("UTC0", []), ("JST-9", fixed), ("GMT0BST,M3.5.0/1,M10.5.0", fixed):
+            self.env["TZ"] = zone
+            program = self.script(
+                f"""
+                publisher = Headway.Publisher(client=client, bus='b')
+                for cron in {fixed!r} + ['30 * * * *', '0  */2 * * *', '@hourly']:
+                    for send in lambda **more: client.schedule('b', 't', 1, **more), lambda **more: publisher.send('t', 1, **more):
+                        send(cron=cron, key='k', time_zone='UTC')
+                        try: send(cron=cron, key='k')
+                        except Headway.Error as error: print(cron, 'set time-zone' in error.message)
+                        publisher.flush()"""
+            )
+            expected = [f"{cron} True" for cron in refused for _ in range(2)]
+            self.assertEqual(self.output(program, advice="is in memory"), expected, zone)
+
     def test_a_duplicate_is_counted_and_a_time_in_another_unit_is_refused(self):
         program = self.script(
             """
