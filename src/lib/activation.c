@@ -54,11 +54,13 @@ is_unknown (GDBusConnection *connection)
   return !g_strv_contains (names, HW_DBUS_NAME);
 }
 
-void
+gboolean
 hw_activation_prepare (GDBusConnection *connection)
 {
-  if (is_own_bus (connection) && is_unknown (connection))
-    {
-      [[maybe_unused]] g_autoptr (GVariant) reply = ask (connection, "ReloadConfig", NULL, "()");
-    }
+  [[maybe_unused]] g_autoptr (GVariant) reply = NULL;
+
+  if (!is_own_bus (connection) || !is_unknown (connection))
+    return TRUE;
+  reply = ask (connection, "ReloadConfig", NULL, "()");
+  return !is_unknown (connection);
 }

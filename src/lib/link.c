@@ -16,6 +16,10 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+/* A program that uses Headway only if it is installed must not hang in each publish. This is still
+ * enough for a headwayd that is being started together with the program. */
+static constexpr guint UNINSTALLED_RETRY_MS = 5000;
+
 void
 hw_link_init (HwLink *self)
 {
@@ -39,6 +43,17 @@ hw_link_read_environment (HwLink *self)
     self->uri = g_strdup (address);
   if (self->token == NULL && self->token_file == NULL)
     self->token = g_strdup (secure_getenv ("HEADWAY_TOKEN"));
+}
+
+guint
+hw_link_get_retry_ms (HwLink *self)
+{
+  g_autofree char *folder = NULL;
+
+  if (!g_atomic_int_get (&self->is_unknown_to_bus) || g_atomic_int_get (&self->was_reached))
+    return self->retry_ms;
+  folder = g_build_filename (g_get_user_runtime_dir (), "headway", NULL);
+  return g_file_test (folder, G_FILE_TEST_EXISTS) ? self->retry_ms : UNINSTALLED_RETRY_MS;
 }
 
 gboolean
@@ -231,8 +246,11 @@ hw_link_connect (HwLink *self, GCancellable *cancellable, GError **error)
     return NULL;
   if (self->connection != NULL || open_first (self, cancellable, &failure))
     {
-      if (!self->was_used && g_strcmp0 (self->uri, "system") != 0)
-        hw_activation_prepare (self->connection);
+      gboolean has_settings = self->uri != NULL || self->context == NULL || self->has_own_retry;
+
+      if (!self->was_used && g_strcmp0 (self->uri, "system") != 0 &&
+          !hw_activation_prepare (self->connection) && !has_settings)
+        g_atomic_int_set (&self->is_unknown_to_bus, TRUE);
       self->was_used = TRUE;
       return g_object_ref (self->connection);
     }

@@ -28,8 +28,10 @@ typedef struct
   char *token_file; /* owned, nullable */
   char *ca_file;    /* owned, nullable */
   guint retry_ms;
-  GCancellable *closed;         /* owned: cancelled when the client closes */
-  int was_reached;              /* atomic: headwayd has answered an HTTP request */
+  gboolean has_own_retry; /* the application has set `retry_ms` */
+  int is_unknown_to_bus;  /* atomic: a client without settings has found no headwayd to start */
+  GCancellable *closed;   /* owned: cancelled when the client closes */
+  int was_reached;        /* atomic: headwayd has answered a request */
   gboolean is_from_environment; /* `uri` is that of HEADWAY_ADDRESS */
   HwPlacements placements;
 
@@ -66,6 +68,8 @@ void hw_link_add_sender (HwLink *self, HwSender *sender, gpointer object, HwSend
 void hw_link_remove_sender (HwLink *self, HwSender *sender);
 void hw_link_flush_senders (HwLink *self, gint64 start_us, gint64 patience_us);
 
+/* Returns: `retry_ms`, or less if nothing shows that headwayd is installed. */
+guint hw_link_get_retry_ms (HwLink *self);
 gboolean hw_link_is_http (HwLink *self);
 /* Fails with HEADWAY_ERROR_CLOSED once the client is closed. */
 gboolean hw_link_check (HwLink *self, GError **error);

@@ -49,7 +49,7 @@ on_due (gpointer user_data)
 gboolean
 hw_retry_schedule (HwRetry *self, const GError *error)
 {
-  guint retry_ms = hw_pump_get_link (self->pump)->retry_ms;
+  guint retry_ms = hw_link_get_retry_ms (hw_pump_get_link (self->pump));
   gint64 delay_ms = hw_retry_choose_delay (self, error, retry_ms, g_get_monotonic_time ());
 
   if (delay_ms >= 0)

@@ -4,6 +4,7 @@
 is pending before it closes, and takes its address from the environment.
 """
 
+import os
 import signal
 import sys
 import urllib.parse
@@ -264,6 +265,38 @@ class Environment(Case):
     def test_the_option_session_of_the_command_overrides_the_variable(self):
         self.env.update(HEADWAY_ADDRESS=f"unix:{self.folder}/missing")
         self.run_headway("--session", "pub", "b", "t", "1")
+
+
+class NotInstalled(Case):
+    """The message bus of these tests cannot start headwayd."""
+
+    def publish(self, arguments="", before=""):
+        program = self.python(
+            f"client = Headway.Client({arguments})",
+            before,
+            "print('ready'), input()",
+            "try: print(client.publish('b', 't', 1) > 0)",
+            "except GLib.Error as error: print(error.message)",
+        )
+        program.wait_lines(1)
+        return program
+
+    def test_only_a_client_without_any_sign_of_headwayd_gives_up_early(self):
+        patient = [self.publish(before="client.publish('b', 't', 1)")]
+        self.stop_daemon()
+        patient += [self.publish("uri='session'"), self.publish("retry_ms=30000")]
+        optional = self.publish()
+        leaving = self.python("Headway.Publisher(bus='b').send('t', 1)")
+        self.env["XDG_RUNTIME_DIR"] = f"{self.folder}/used"
+        os.makedirs(f"{self.folder}/used/headway")
+        patient.append(self.publish())
+        for program in *patient, optional:
+            self.proceed(program)
+        self.assertEqual(self.output(optional)[1], "headwayd is not running on this message bus")
+        leaving.wait_exit()
+        self.assertIn("1 of the events", "".join(leaving.err))
+        self.start_daemon()
+        self.assertEqual([self.output(program)[1] for program in patient], ["True"] * 4)
 
 
 if __name__ == "__main__":
