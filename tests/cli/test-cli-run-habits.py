@@ -24,6 +24,24 @@ from support import long, needs
 
 
 class Holds(RunCase):
+    def test_only_a_queue_with_a_delayed_command_resumes_at_login(self):
+        self.queue("--queue=late", "--in=1h", *RECORD, "late")
+        for name in "cancelled", "started":
+            delayed = self.queue(f"--queue={name}", "--in=1h", *HOLD, name)
+            self.wait(lambda: self.jobs(name, "--state=retrying"))
+            self.headway("cancel" if name == "cancelled" else "retry", name, delayed)
+        self.queue("--queue=plain", *HOLD, "plain")
+        self.await_starts(2)
+        self.kill_workers()
+        self.headway("run", "--resume", "--delayed")
+        self.assertEqual(len(self.workers(b"\0--worker\0--queue=late\0")), len(self.workers()))
+        self.assertTrue(self.workers())
+        self.assertEqual(
+            [path.parent.name.split("@")[0] for path in self.files("delayed")], ["late"]
+        )
+        self.let_go()
+        self.headway("run", "--delayed", "true", status=2)
+
     def test_a_command_that_is_held_back_has_its_id_and_takes_no_slot(self):
         late = self.queue("--in=1h", *RECORD, "late")
         self.assertIn("--resume", self.errors)

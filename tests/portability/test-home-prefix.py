@@ -53,6 +53,7 @@ class HomePrefix(unittest.TestCase):
                 "headwayd-autostart.user.service",
                 "headwayd-handover.user.service",
                 "headway-bridge.user.service",
+                "headway-resume.user.service",
             },
         )
 

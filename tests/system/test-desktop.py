@@ -40,6 +40,16 @@ class DBusDaemon(ManagerCase):
         http = "--http=unix:$XDG_RUNTIME_DIR/headway/http.sock"
         self.assertEqual(self.sh(f"headway {http} log news --data"), "17")
 
+    def test_the_login_unit_resumes_a_delayed_command(self):
+        self.sh("systemctl --user daemon-reload; systemctl --user start --wait headway-resume")
+        self.assertEqual(self.show("headwayd", "ActiveState"), "inactive")
+        self.assertNotIn("--resume", self.sh("headway run --queue=late --in=1h true 2>&1"))
+        self.sh("headway run --queue=plain sleep 600; headway run --queue=plain true")
+        self.sh("systemctl --user stop 'headway-run-*'; systemctl --user stop headwayd")
+        self.sh("systemctl --user start --wait headway-resume")
+        workers = self.sh("systemctl --user list-units --plain --quiet 'headway-run-*'")
+        self.assertRegex(workers, r"\Aheadway-run-late-.* running .*\Z")
+
     def test_a_backup_can_be_the_first_command(self):
         self.sh("systemctl --user enable --now headwayd.socket; headway backup copy; test -s copy")
 

@@ -68,6 +68,9 @@ check_combination (const HwRunOptions *options, GError **error)
 
   if (has_command + (options->again > 0) + options->resumes > 1)
     return hw_cli_refuse (error, _ ("only one of COMMAND, --again and --resume can be given"));
+  if (options->only_delayed && (!options->resumes || options->queue != NULL))
+    return hw_cli_refuse (error,
+                          _ ("--delayed requires --resume, and cannot be used with --queue"));
   if (options->continued != NULL)
     return !(has_job || options->resumes || options->parallel > 0 || describes_job (options) ||
              options->uses_nul || options->detaches || options->keeps_order || options->halts) ||
@@ -190,6 +193,8 @@ hw_run_options_apply (HwCli *cli, char **argv, HwCliRunFunc func)
       N_ ("Queue the command of this job again"), "ID" },
     { "resume", 0, 0, G_OPTION_ARG_NONE, &options.resumes,
       N_ ("Start the commands that wait without a worker, as after a reboot") },
+    { "delayed", 0, 0, G_OPTION_ARG_NONE, &options.only_delayed,
+      N_ ("With --resume, only in queues that have a command with --at or --in") },
     { "worker", 0, G_OPTION_FLAG_HIDDEN, G_OPTION_ARG_NONE, &options.is_worker },
     { "cron", 0, REFUSED_FLAGS, G_OPTION_ARG_CALLBACK, refuse_recurrence },
     { "every", 0, REFUSED_FLAGS, G_OPTION_ARG_CALLBACK, refuse_recurrence },

@@ -28,6 +28,7 @@ typedef struct
   gboolean keeps_order;
   gboolean halts;
   gboolean resumes;
+  gboolean only_delayed;
   gboolean is_worker;
   guint64 parallel; /* 0 if not given, as are the next four */
   guint64 attempts;

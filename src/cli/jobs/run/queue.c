@@ -511,6 +511,13 @@ hw_run_queue_check (HwRunQueue *self, GError **error)
 }
 
 void
+hw_run_queue_note_delay (HwRunQueue *self)
+{
+  if (hw_run_record_write (self->folder, HW_RUN_DELAYED, O_CREAT | O_EXCL, 0, "", 0, NULL))
+    hw_run_sync_folder (self->folder, NULL);
+}
+
+void
 hw_run_queue_remove (HwRunQueue *self)
 {
   g_autoptr (GDir) records = g_dir_open (self->folder, 0, NULL);

@@ -16,6 +16,9 @@ G_BEGIN_DECLS
 #define HW_RUN_QUEUE        "run"
 #define HW_RUN_BATCH_QUEUE  "batch"
 #define HW_RUN_PARALLEL_MAX 256
+/* An empty file in the directory of a queue that may have a delayed command. The unit
+ * headway-resume.service runs only if it finds one. */
+#define HW_RUN_DELAYED "delayed"
 /* The `attempts` option of the group. The worker itself counts the attempts of each command, so
  * this only limits how often a job is delivered again after its worker or its lease was lost. */
 #define HW_RUN_GROUP_ATTEMPTS 1000
@@ -74,6 +77,8 @@ gboolean hw_run_queue_is_closed (HwRunQueue *self);
 gboolean hw_run_queue_check (HwRunQueue *self, GError **error);
 /* Creates the directory of the queue again after it was deleted, unless the bus is gone too. */
 gboolean hw_run_queue_repair (HwRunQueue *self);
+/* Creates the file HW_RUN_DELAYED durably. Without it, the queue still resumes on request. */
+void hw_run_queue_note_delay (HwRunQueue *self);
 /* Removes all files of a queue that has been closed. */
 void hw_run_queue_remove (HwRunQueue *self);
 /* Returns: 1 if the queue has an unfinished job, 0 if not, or -1 on error. @topic: (nullable): only

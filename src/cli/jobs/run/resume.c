@@ -3,6 +3,7 @@
 
 #include "cli/jobs/run/resume.h"
 
+#include "base/json.h"
 #include "cli/dbus.h"
 #include "cli/jobs/run/launcher.h"
 #include "cli/jobs/run/place.h"
@@ -181,8 +182,71 @@ hw_run_resume (HwCli *cli, const char *bus, GError **error)
   return FALSE;
 }
 
+static gboolean
+is_delayed (HwRunQueue *queue, GVariant *listed)
+{
+  g_autofree char *event = hw_cli_dbus_dup_text (listed, "event");
+  g_autofree char *meta = NULL;
+  g_autoptr (HwRunJob) job = NULL;
+  HwJson member;
+
+  if (hw_json_text_get_member (event, "_meta", &member))
+    meta = g_strndup (member.text, member.length);
+  if (meta != NULL && hw_json_text_get_member (meta, "at", &member))
+    job = hw_run_queue_load_listed (queue, listed);
+  return job != NULL && job->row.mark.n_starts == 0;
+}
+
+/* Whether a delayed command has yet to start. It is assumed to if headwayd does not tell. */
+static gboolean
+search_delayed (HwRunQueue *queue)
+{
+  guint64 after_id = 0;
+
+  for (gsize n_jobs = JOBS_PER_CALL; n_jobs == JOBS_PER_CALL;)
+    {
+      g_autoptr (GError) error = NULL;
+      g_autoptr (GVariant) jobs = headway_client_list_jobs (
+        queue->client, queue->name,
+        g_variant_new_parsed ("{'group': <%s>, 'after': <%s>, 'limit': <%u>, "
+                              "'states': <['waiting', 'running', 'retrying']>}",
+                              HW_RUN_GROUP, HW_CLI_NUMBER (after_id), JOBS_PER_CALL),
+        NULL, &error);
+
+      if (jobs == NULL)
+        return !g_error_matches (error, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_GROUP) &&
+               !g_error_matches (error, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_BUS);
+      n_jobs = g_variant_n_children (jobs);
+      for (gsize i = 0; i < n_jobs; i++)
+        {
+          g_autoptr (GVariant) listed = g_variant_get_child_value (jobs, i);
+
+          if (is_delayed (queue, listed))
+            return TRUE;
+          after_id = hw_cli_dbus_get_number (listed, "id");
+        }
+    }
+  return FALSE;
+}
+
+/* Like search_delayed(), but also removes an outdated file HW_RUN_DELAYED. */
+static gboolean
+review_delay (HwRunQueue *queue)
+{
+  if (!hw_run_record_has (queue->folder, HW_RUN_DELAYED))
+    return FALSE;
+  if (search_delayed (queue))
+    return TRUE;
+  hw_run_record_remove (queue->folder, HW_RUN_DELAYED);
+  /* A command may have been queued between the search and the removal. Its caller starts the
+   * worker. */
+  if (search_delayed (queue))
+    hw_run_queue_note_delay (queue);
+  return FALSE;
+}
+
 int
-hw_run_resume_all (HwCli *cli)
+hw_run_resume_all (HwCli *cli, gboolean only_delayed)
 {
   g_autoptr (GError) error = NULL;
   g_autoptr (GPtrArray) folders = hw_run_list_folders (&error);
@@ -196,6 +260,8 @@ hw_run_resume_all (HwCli *cli)
       };
       g_autoptr (GError) cause = NULL;
 
+      if (only_delayed && !review_delay (&queue))
+        continue;
       if (!hw_run_queue_is_closed (&queue) && !hw_run_resume_queue (&queue, &cause) &&
           !g_error_matches (cause, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_GROUP))
         status = hw_cli_fail (cause);

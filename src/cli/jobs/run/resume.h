@@ -8,8 +8,9 @@ G_BEGIN_DECLS
 
 /* Starts a worker if jobs are waiting for one. */
 gboolean hw_run_resume_queue (HwRunQueue *queue, GError **error);
-/* Calls hw_run_resume_queue() for every open queue. Returns the exit status. */
-int hw_run_resume_all (HwCli *cli);
+/* Calls hw_run_resume_queue() for every open queue, or with @only_delayed for those in which a
+ * command with --at or --in has yet to start. Returns the exit status. */
+int hw_run_resume_all (HwCli *cli, gboolean only_delayed);
 
 /* Handles the notes in the directory of @queue. A note is a file that another process has left
  * there: reading.RECORD (see submission.h), or probe.RECORD (see place.h), which is answered only

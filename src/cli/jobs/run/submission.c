@@ -246,6 +246,8 @@ publish_and_bind (HwRunSubmission *self, Parcel *parcel, int fd, GError **error)
                       HW_CLI_NUMBER (first_id));
       return FALSE;
     }
+  if (self->command->at_us > 0)
+    hw_run_queue_note_delay (self->queue);
   self->first_id = self->first_id > 0 ? self->first_id : first_id;
   self->last_id = first_id + parcel->n - 1;
   /* NOLINTNEXTLINE(clang-analyzer-security.ArrayBound): a published parcel has an event */
