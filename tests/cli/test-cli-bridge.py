@@ -4,20 +4,25 @@
 
 import json
 import os
+import pathlib
 import queue
+import re
+import select
+import signal
 import sys
 import tempfile
 import time
 from unittest import mock
 
-from bridged_service import STANDARD, GLib, Service
-from cli_case import PATIENCE, Case, main
+from bridged_service import STANDARD, Gio, GLib, Service
+from cli_case import HEADWAY, PATIENCE, Case, Program, main
+from support import needs
 
 NAME = "org.example.S"
 THING = {"org.example.Thing": {"Size": GLib.Variant("u", 7)}}
 
 
-class Messages(Case):
+class BridgeCase(Case):
     def serve(self, objects, name=NAME):
         service = Service(self.env["DBUS_SESSION_BUS_ADDRESS"], name, objects).start()
         self.addCleanup(service.stop)
@@ -32,6 +37,8 @@ class Messages(Case):
         self.assertEqual(bridge.wait_exit(), 0)
         return [line.removeprefix("headway: ") for line in bridge.err]
 
+
+class Messages(BridgeCase):
     def test_missing_service_is_reported_once(self):
         self.env["DBUS_SYSTEM_BUS_ADDRESS"] = self.env["DBUS_SESSION_BUS_ADDRESS"]
         by_name = self.start("bridge", "b", NAME)
@@ -159,6 +166,124 @@ class Messages(Case):
                 "already has the topic S./one.Thing; use a separate bridge with PATH and --as"
             ],
         )
+
+
+class Values(BridgeCase):
+    def values(self):
+        lines = self.run_headway("get", "b", "--json", status=None)[0].splitlines()
+        return {event["topic"]: event["data"]["Size"] for event in map(json.loads, lines)}
+
+    def await_values(self, values):
+        self.wait(lambda: self.values() == values)
+
+    def things(self, **sizes):
+        return {
+            "/" + path.replace("_", "/"): {"org.example.Thing": {"Size": GLib.Variant("u", size)}}
+            for path, size in sizes.items()
+        }
+
+    def test_services_that_exit_when_idle_keep_their_values(self):
+        names = "hostname1", "timedate1", "locale1", "other"
+        services = [self.serve({"/one": THING}, f"org.freedesktop.{name}") for name in names]
+        self.start("bridge", "b", "org.freedesktop.*", "/one")
+        self.await_values({f"{name}.one.Thing": 7 for name in names})
+        for service in services:
+            service.stop()
+        self.await_values({f"{name}.one.Thing": 7 for name in names[:3]})
+
+    def test_a_kept_service_publishes_only_its_differences_when_it_returns(self):
+        service = self.serve(self.things(same=1, changed=2, gone=3))
+        bridge = self.start("bridge", "b", NAME, "--keep")
+        self.await_values({"S.same.Thing": 1, "S.changed.Thing": 2, "S.gone.Thing": 3})
+        # The service exits while it owes a reply.
+        service.hang().emit(
+            "/same",
+            STANDARD + "Properties",
+            "PropertiesChanged",
+            "(sa{sv}as)",
+            "org.example.Thing",
+            {},
+            ["Size"],
+        )
+        self.wait(lambda: any(call.get_member() == "GetAll" for call in service.unanswered))
+        service.stop()
+        service = self.serve(self.things(same=1, changed=4, new=5))
+        self.await_values({"S.same.Thing": 1, "S.changed.Thing": 4, "S.new.Thing": 5})
+        service.change("/new", "org.example.Thing", Size=GLib.Variant("u", 6))
+        self.await_values({"S.same.Thing": 1, "S.changed.Thing": 4, "S.new.Thing": 6})
+        self.assertEqual(self.run_headway("log", "b", "S.same.Thing", "--data")[0], '{"Size":1}\n')
+        self.assertEqual(self.stop(bridge), [])
+        self.await_values({})
+        self.run_headway("bridge", "b", "--keep", status=2)
+
+    def test_objects_that_have_had_the_same_last_name_use_their_paths(self):
+        self.start("bridge", "b", NAME)
+        for sizes, values in (
+            ({"a_x": 1, "a_y": 2}, {"S.x.Thing": 1, "S.y.Thing": 2}),
+            ({"b_x": 3, "a_y": 2}, {"S./b/x.Thing": 3, "S.y.Thing": 2}),
+            (
+                {"a_x": 1, "a_y": 2, "b_y": 4},
+                {"S./a/x.Thing": 1, "S./a/y.Thing": 2, "S./b/y.Thing": 4},
+            ),
+            ({"a_y": 2}, {"S./a/y.Thing": 2}),
+        ):
+            service = self.serve(self.things(**sizes))
+            self.await_values(values)
+            service.stop()
+            self.await_values({})
+
+
+@needs("systemd-inhibit")
+class Sleep(BridgeCase):
+    def serve_logind(self):
+        """Returns it, and a queue with a pipe for each lock. The pipe ends with its lock."""
+        self.env["DBUS_SYSTEM_BUS_ADDRESS"] = self.env["DBUS_SESSION_BUS_ADDRESS"]
+        logind, locks, is_watched = self.serve({}, "org.freedesktop.login1"), queue.Queue(), []
+
+        def reply(call):
+            if call.get_member() != "Inhibit":
+                is_watched.append(True)
+                return Service.reply(logind, call)
+            ours, theirs = os.pipe()
+            self.addCleanup(os.close, ours)
+            answer = call.new_method_reply()
+            answer.set_body(GLib.Variant("(h)", (0,)))
+            answer.set_unix_fd_list(Gio.UnixFDList.new_from_array([theirs]))
+            logind.connection.send_message(answer, Gio.DBusSendMessageFlags.NONE)
+            locks.put((ours, call.get_body().unpack()))
+
+        logind.reply = reply
+        self.start("bridge", "desktop")
+        self.wait(lambda: is_watched)
+        return logind, locks
+
+    def test_the_script_of_the_page_finishes_before_each_sleep(self):
+        page = (pathlib.Path(__file__).resolve().parents[2] / "docs/bridge.md").read_text("utf-8")
+        recipe = re.search(r"(?s)### Finishing a script before sleep\n.*?```sh\n(.*?)```", page)[1]
+        script = pathlib.Path(self.folder, "before-sleep.sh")
+        script.write_text("#!/bin/sh\necho started; until rm go 2> err; do sleep 0.02; done; false")
+        script.chmod(0o755)
+        logind, locks = self.serve_logind()
+        self.run_headway("pub", "desktop", "ready", "null")
+        env = {**self.env, "PATH": f"{os.path.dirname(HEADWAY)}:{os.defpath}"}
+        loop = Program(["sh", "-c", recipe], env, cwd=self.folder, start_new_session=True)
+        self.programs.append(loop)
+        self.addCleanup(os.killpg, loop.process.pid, signal.SIGKILL)
+        self.wait(lambda: self.subscribers("desktop"))
+        announcement = (
+            "/org/freedesktop/login1",
+            "org.freedesktop.login1.Manager",
+            "PrepareForSleep",
+        )
+        for count in 1, 2:
+            lock, (what, _, _, mode) = locks.get(timeout=PATIENCE)
+            self.assertEqual((what, mode, len(loop.out)), ("sleep", "delay", count - 1))
+            logind.emit(*announcement, "(b)", True)
+            loop.wait_lines(count)
+            self.assertFalse(select.select([lock], [], [], 0)[0])
+            pathlib.Path(self.folder, "go").touch()
+            self.assertTrue(select.select([lock], [], [], PATIENCE)[0])
+            logind.emit(*announcement, "(b)", False)
 
 
 class Activation(Case):

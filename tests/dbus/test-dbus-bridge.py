@@ -654,31 +654,35 @@ class AnyServiceTest(BridgeCase):
             )
         self.expect(
             self.values,
-            {"S.one.Thing": {"A": 1}, "S.two.Thing": {"A": 2}, "S./other/one.Thing": {"A": 2}},
+            {
+                "S./deep/one.Thing": {"A": 1},
+                "S.two.Thing": {"A": 2},
+                "S./other/one.Thing": {"A": 2},
+            },
         )
         for path in ("/other/one", "/deep/two"):
             del objects[path]
             service.emit(
                 "/", STANDARD + "ObjectManager", "InterfacesRemoved", "(oas)", path, [THING]
             )
-        self.expect(self.values, {"S.one.Thing": {"A": 1}})
+        self.expect(self.values, {"S./deep/one.Thing": {"A": 1}})
         objects["/unannounced"] = {"org.example.New": {}}
         service.emit("/unannounced", "org.example.New", "Hello", "(i)", 7)
         self.expect(
             lambda: [data in ({"n": 7}, [7]) for _, data in self.events("S.unannounced.*")], [True]
         )
 
-    def test_a_second_object_keeps_its_whole_path_for_properties_and_signals(self) -> None:
+    def test_namesakes_keep_their_whole_paths_for_properties_and_signals(self) -> None:
         objects = {path: {THING: {"A": V("s", path)}} for path in ("/a/one", "/b/one")}
         service = self.service("org.example.S", objects).start()
         self.start_bridge("org.example.S", "/a/one", "/b/one")
-        wanted = {"S.one.Thing": {"A": "/a/one"}, "S./b/one.Thing": {"A": "/b/one"}}
+        wanted = {"S./a/one.Thing": {"A": "/a/one"}, "S./b/one.Thing": {"A": "/b/one"}}
         self.expect(self.values, wanted, PATIENCE)
         for path in objects:
             service.emit(path, THING, "Rang")
         self.expect(
             lambda: self.events("S.*.Thing.Rang"),
-            [("S.one.Thing.Rang", []), ("S./b/one.Thing.Rang", [])],
+            [("S./a/one.Thing.Rang", []), ("S./b/one.Thing.Rang", [])],
         )
         service.emit("/", THING, "ThingRemoved", "(o)", "/a/one")
         service.change("/b/one", THING, A=V("s", "new"))

@@ -152,16 +152,19 @@ restore_bus (HwCli *cli, const char *name)
 
 /* @words: BUS [NAME [PATH…]]. */
 static int
-run (HwCli *cli, char **words, GBusType from, const char *prefix)
+run (HwCli *cli, char **words, GBusType from, const char *prefix, gboolean keeps)
 {
   Bridge self = { g_main_loop_new (NULL, FALSE), g_ptr_array_new_with_free_func (g_object_unref) };
   g_autoptr (HwBridgeQueue) queue =
     hw_bridge_queue_new (hw_cli_get_client (cli), words[0], on_failed, &self);
   g_autoptr (GPtrArray) watches = g_ptr_array_new_with_free_func ((GDestroyNotify) hw_watch_free);
+  g_autoptr (GHashTable) claims = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, g_free);
   HwGenericBridge generic = { .queue = queue,
                               .paths = words[1] != NULL ? (const char *const *) words + 2 : NULL,
                               .prefix = prefix,
-                              .from = from };
+                              .from = from,
+                              .keeps = keeps,
+                              .claims = claims };
   HwDesktopBridge desktop = { queue };
   guint terminate = g_unix_signal_add (SIGTERM, on_signal, self.loop);
   guint interrupt = g_unix_signal_add (SIGINT, on_signal, self.loop);
@@ -219,7 +222,8 @@ is_topic_prefix (const char *text)
 }
 
 static gboolean
-check_arguments (const HwCli *cli, char **words, const char *from, const char *prefix)
+check_arguments (
+  const HwCli *cli, char **words, const char *from, const char *prefix, gboolean keeps)
 {
   for (guint i = 2; words[1] != NULL && words[i] != NULL; i++)
     if (!g_variant_is_object_path (words[i]))
@@ -228,8 +232,8 @@ check_arguments (const HwCli *cli, char **words, const char *from, const char *p
                     words[i]);
         return FALSE;
       }
-  if (words[1] == NULL && (from != NULL || prefix != NULL))
-    hw_cli_say (_ ("--from and --as require the NAME of a service"));
+  if (words[1] == NULL && (from != NULL || prefix != NULL || keeps))
+    hw_cli_say (_ ("--from, --as and --keep require the NAME of a service"));
   else if (words[1] != NULL && !is_service_pattern (words[1]))
     hw_cli_say (_ ("\"%s\" is not a valid D-Bus name, such as org.freedesktop.UPower or "
                    "'org.mpris.MediaPlayer2.*'"),
@@ -261,18 +265,20 @@ hw_cli_bridge (HwCli *cli, char **argv)
   };
   g_autofree char *from = NULL;
   g_autofree char *prefix = NULL;
+  gboolean keeps = FALSE;
   const GOptionEntry entries[] = {
     { "from", 0, 0, G_OPTION_ARG_STRING, &from,
       N_ ("The message bus that NAME is on (default: session)"), "session|system" },
     { "as", 0, 0, G_OPTION_ARG_STRING, &prefix,
       N_ ("Start topics with PREFIX instead of the last element of NAME"), N_ ("PREFIX") },
+    { "keep", 0, 0, G_OPTION_ARG_NONE, &keeps, N_ ("Keep the values of a service when it exits") },
     { NULL },
   };
   g_auto (GStrv) words = NULL;
 
   if (!hw_cli_parse (cli, &syntax, entries, argv, &words) ||
-      !check_arguments (cli, words, from, prefix))
+      !check_arguments (cli, words, from, prefix, keeps))
     return HW_CLI_EXIT_USAGE;
   return run (cli, words, g_strcmp0 (from, "system") == 0 ? G_BUS_TYPE_SYSTEM : G_BUS_TYPE_SESSION,
-              prefix);
+              prefix, keeps);
 }

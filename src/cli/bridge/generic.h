@@ -14,6 +14,11 @@ typedef struct
   const char *const *paths; /* empty: all objects */
   const char *prefix;       /* nullable: replaces the service in topics */
   GBusType from;
+  gboolean keeps; /* the values of a service stay when it exits */
+  /* Each short topic (owned) → the path (owned) of the only object that has wanted it, or "" once
+   * there were two. */
+  GHashTable *claims;
+  gsize claim_bytes;
 } HwGenericBridge;
 
 /* @self outlives the watch. */

@@ -883,10 +883,10 @@ on_held_too_long (gpointer user_data)
 
 static void subscribe (HwMirror *self);
 
-/* Subscribes again after a flood, and reads everything again, because changes were missed during
- * the pause. */
+/* Subscribes again after a flood or to a new owner, and reads everything again, because changes
+ * were missed meanwhile. */
 static void
-on_pause_over (gpointer user_data)
+catch_up (gpointer user_data)
 {
   HwMirror *self = user_data;
   g_auto (GStrv) paths = dup_keys (self->objects);
@@ -940,7 +940,7 @@ take_tokens (HwMirror *self, gsize n)
   self->flooded_us = now_us;
   g_dbus_connection_signal_unsubscribe (self->connection, self->subscription);
   self->subscription = 0;
-  self->pause = g_timeout_add_once (PAUSE_MS, on_pause_over, self);
+  self->pause = g_timeout_add_once (PAUSE_MS, catch_up, self);
   return FALSE;
 }
 
@@ -1048,6 +1048,46 @@ hw_mirror_new (GDBusConnection *connection,
   return self;
 }
 
+/* Stops all signals, timers and pending calls. */
+static void
+detach (HwMirror *self)
+{
+  if (self->subscription != 0)
+    g_dbus_connection_signal_unsubscribe (self->connection, self->subscription);
+  self->subscription = 0;
+  g_clear_handle_id (&self->pause, g_source_remove);
+  g_clear_handle_id (&self->idle, g_source_remove);
+  g_clear_handle_id (&self->probe, g_source_remove);
+  g_clear_handle_id (&self->retry, g_source_remove);
+  g_clear_handle_id (&self->silence, g_source_remove);
+  hw_pacer_clear (&self->pacer);
+  g_cancellable_cancel (self->cancellable);
+  g_clear_object (&self->cancellable);
+}
+
+void
+hw_mirror_set_owner (HwMirror *self, const char *owner)
+{
+  g_auto (GStrv) paths = dup_keys (self->objects);
+
+  self->is_mute = TRUE;
+  release_signals (self);
+  detach (self);
+  self->cancellable = g_cancellable_new ();
+  self->n_sent = self->n_retries = 0;
+  self->busy_tokens = 0;
+  self->is_mute = FALSE;
+  g_free (self->owner);
+  self->owner = g_strdup (owner);
+  if (*owner == '\0')
+    return;
+  catch_up (self);
+  /* This removes the objects that the new owner lacks. */
+  for (guint i = 0; self->finds_objects && paths[i] != NULL; i++)
+    introspect (self, paths[i]);
+  send_calls (self);
+}
+
 void
 hw_mirror_free (HwMirror *self)
 {
@@ -1059,16 +1099,7 @@ hw_mirror_free (HwMirror *self)
     remove_object (self, paths[i]);
   self->n_sent = 0;
   settle (self);
-  if (self->subscription != 0)
-    g_dbus_connection_signal_unsubscribe (self->connection, self->subscription);
-  g_clear_handle_id (&self->pause, g_source_remove);
-  g_clear_handle_id (&self->idle, g_source_remove);
-  g_clear_handle_id (&self->probe, g_source_remove);
-  g_clear_handle_id (&self->retry, g_source_remove);
-  g_clear_handle_id (&self->silence, g_source_remove);
-  hw_pacer_clear (&self->pacer);
-  g_cancellable_cancel (self->cancellable);
-  g_object_unref (self->cancellable);
+  detach (self);
   g_hash_table_unref (self->keys);
   g_queue_clear_full (&self->calls, (GDestroyNotify) call_free);
   g_hash_table_unref (self->mentioned);

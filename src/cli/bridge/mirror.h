@@ -54,6 +54,9 @@ HwMirror *hw_mirror_new (GDBusConnection *connection,
                          gpointer user_data);
 /* Reports every interface as gone, and frees the mirror. */
 void hw_mirror_free (HwMirror *self);
+/* Keeps the copy although the owner has left. If there is a new @owner, which is "" otherwise, this
+ * reads everything again, so that the listener gets the differences. */
+void hw_mirror_set_owner (HwMirror *self, const char *owner);
 
 const char *hw_mirror_get_name (const HwMirror *self);
 

@@ -18,6 +18,7 @@ struct _HwWatch
   GDBusConnection *connection; /* owned */
   char *pattern;               /* owned */
   gboolean activates;
+  gboolean keeps_all;
   const HwMirrorListener *listener;
   HwWatchAbsent absent; /* nullable */
   gpointer user_data;
@@ -138,13 +139,21 @@ on_owner_changed (GDBusConnection *connection,
                   GVariant *arguments,
                   gpointer user_data)
 {
+  static const char *const idle_names[] = { "org.freedesktop.hostname1",
+                                            "org.freedesktop.timedate1", "org.freedesktop.locale1",
+                                            NULL };
   HwWatch *self = user_data;
   const char *name, *owner;
+  HwMirror *mirror;
 
   if (!g_variant_is_of_type (arguments, G_VARIANT_TYPE ("(sss)")))
     return;
   g_variant_get (arguments, "(&s&s&s)", &name, NULL, &owner);
-  g_hash_table_remove (self->mirrors, name);
+  mirror = g_hash_table_lookup (self->mirrors, name);
+  if (mirror != NULL && (self->keeps_all || g_strv_contains (idle_names, name)))
+    hw_mirror_set_owner (mirror, owner);
+  else
+    g_hash_table_remove (self->mirrors, name);
   if (*owner != '\0' && matches (self, name))
     add_service (self, name, owner);
 }
@@ -182,6 +191,12 @@ void
 hw_watch_set_absent_func (HwWatch *self, HwWatchAbsent absent)
 {
   self->absent = absent;
+}
+
+void
+hw_watch_keep_all (HwWatch *self)
+{
+  self->keeps_all = TRUE;
 }
 
 void

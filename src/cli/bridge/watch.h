@@ -25,5 +25,8 @@ typedef void (*HwWatchAbsent) (const char *pattern, gpointer user_data);
 /* @absent is called once if no matching service is running at the start and none could be
  * activated. */
 void hw_watch_set_absent_func (HwWatch *self, HwWatchAbsent absent);
+/* Keeps the mirror of each service that exits. Otherwise, only those of systemd's services that
+ * exit when they are idle are kept. */
+void hw_watch_keep_all (HwWatch *self);
 
 G_END_DECLS
