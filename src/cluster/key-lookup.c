@@ -53,6 +53,6 @@ void
 hw_key_lookup_take_answer (HwKeyLookup *self, HwLog *log, const PGresult *result)
 {
   for (HwAnswer at = { result, "key" }; hw_answer_next (&at);)
-    hw_keys_load (log->keys, at.text, log->system->table);
+    hw_keys_load (log->keys, at.text, FALSE, log->system->table);
   self->n_answered = self->n_asked;
 }

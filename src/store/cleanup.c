@@ -38,7 +38,7 @@ copy_part (HwSqlite *sqlite, gpointer data, GError **error)
 {
   HwCleanup *self = &((HwStateStore *) data)->cleanup;
 
-  return hw_sqlite_copy (sqlite, self->fd, &self->offset, &self->is_copied, error);
+  return hw_sqlite_copy (sqlite, self->fd, &self->is_copied, error);
 }
 
 static void
@@ -56,7 +56,6 @@ static void
 begin_copy (HwStateStore *store)
 {
   store->cleanup.backup_step = HW_BACKUP_COPYING;
-  store->cleanup.offset = 0;
   hw_disk_run (store->disk, copy_part, on_part_copied, store);
 }
 

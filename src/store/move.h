@@ -30,6 +30,7 @@ typedef struct
   gpointer user_data; /* borrowed */
 
   HwMoveStep step;
+  gboolean is_under_way; /* the present transaction has worked on it */
   HwLogReader reader;
   guint64 next_id;    /* to copy */
   GQueue tail;        /* HwEvent (owned): the next ring of a bus that moves into memory */

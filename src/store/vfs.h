@@ -29,6 +29,17 @@ void hw_vfs_free (HwVfs *self);
 /* For sqlite3_open_v2(). The connection must set `locking_mode = EXCLUSIVE` first. */
 const char *hw_vfs_get_name (const HwVfs *self);
 
+/* The beginning of a copy of the database, which gets every write that falls within it. */
+typedef struct
+{
+  int fd;
+  gint64 size;
+  int failure; /* the errno of a write that has failed; 0: none */
+} HwMirror;
+
+/* @mirror: (nullable): borrowed until the next call. */
+void hw_vfs_set_mirror (HwVfs *self, HwMirror *mirror);
+
 /* FALSE: a system call has failed since the last check. The error is of G_IO_ERROR: NO_SPACE for a
  * full disk or quota, else FAILED. */
 gboolean hw_vfs_check (HwVfs *self, GError **error);

@@ -8,6 +8,7 @@ import contextlib
 import json
 import os
 import pathlib
+import sqlite3
 
 from daemon_harness import NO_RATES, Case, GLib, ask, main, wait_until
 
@@ -29,9 +30,9 @@ class KeyedLines(Case):
         self.begin()
         self.call("PUT", "", {"storage": "durable"})
 
-    def begin(self):
+    def begin(self, settings=""):
         self.daemon = self.run_daemon(
-            f"--config={self.config(NO_RATES)}",
+            f"--config={self.config(NO_RATES + settings)}",
             env={"LD_PRELOAD": os.environ["HEADWAY_FAILING_DISK"], "HEADWAY_DISK": str(self.disk)},
         )
 
@@ -77,6 +78,39 @@ class KeyedLines(Case):
         self.begin()
         self.assertEqual(self.upload(keyed(5001))["duplicates"], 5000)
         self.assertEqual(self.stored(), list(range(5001)))
+
+    def count_key_records(self):
+        self.assert_clean(self.daemon)
+        path = pathlib.Path(self.folder, "state/headway.db")
+        with contextlib.closing(sqlite3.connect(path)) as database:
+            names = database.execute("SELECT name FROM records UNION SELECT name FROM long_records")
+            return sum("/key/" in str(name) for name, in names)
+
+    def test_the_keys_of_a_commit_share_records_which_go_with_their_last_key(self):
+        self.upload(keyed(1280))
+        self.assertIn(self.count_key_records(), range(20, 60))
+        self.begin("key-seconds=1\n")
+        wait_until(lambda: self.upload(keyed(1, 1279)).get("duplicates", 0) == 0, "the expiry")
+        wait_until(lambda: self.upload(keyed(1, 1279)).get("duplicates", 0) == 0, "the next one")
+        self.assertLessEqual(self.count_key_records(), 1)
+
+    def test_a_key_outlasts_its_neighbors_in_a_record_through_moves_and_a_crash(self):
+        def chain(key):
+            with contextlib.closing(self.daemon.http()) as connection:
+                headers = {"Idempotency-Key": key, "Prefer": "chained-keys"}
+                event = {"topic": "t", "data": 1}
+                self.assertEqual(ask(connection, "POST", "/bus/b/events", event, **headers)[0], 200)
+
+        for prefix, moves in ("a", ()), ("b", ("memory", "durable")):
+            lines = [{"topic": "t", "data": 1, "key": f"{prefix}{n}.1"} for n in range(9)]
+            self.upload(lines)
+            for storage in moves:
+                self.call("PATCH", "", {"storage": storage})
+            for number in 0, 4, 8:
+                chain(f"{prefix}{number}.2")
+            self.daemon.close()
+            self.begin()
+            self.assertEqual(self.upload(lines[1:4] + lines[5:8])["duplicates"], 6)
 
     def test_lines_of_changing_principals_share_commits_in_order(self):
         lines = [

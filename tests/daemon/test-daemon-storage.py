@@ -619,7 +619,7 @@ class FilesTest(StorageCase):
         self.assertGreaterEqual(self.post({})["lastId"], first_new_id)
         self.assertNotIn(b"private-text", self.back_up())
         self.assertFalse(any(b"private-text" in data for data in self.files().values()))
-        self.assertEqual(self.sql("PRAGMA user_version", path="copy.db"), [(11,)])
+        self.assertEqual(self.sql("PRAGMA user_version", path="copy.db"), [(12,)])
 
     def copy_full_fixture(self, fixture: str = "format-2-full", **targets: str) -> None:
         for name in ("state", "run"):

@@ -4,9 +4,12 @@
 silence.
 """
 import contextlib
+import pathlib
+import subprocess
 import threading
 
-from daemon_harness import main, wait_until
+import batches
+from daemon_harness import HEADWAYD, main, wait_until
 from jobs_case import JobsCase
 from limits_case import DAY_MS, DURABLE, MIB, QUEUE, event
 
@@ -58,6 +61,38 @@ class StoreTest(JobsCase):
         close_with_a_stalled_reader("late")
         threading.Thread(target=early.read_to_end).start()
         self.assertEqual(connection.getresponse().status, 200)
+
+
+class ProportionTest(JobsCase):
+    def test_moves_to_the_disk_share_their_commits(self):
+        self.begin()
+        before = self.metric("headway_store_commits_total")
+        lines = [{"bus": f"user{n}", "events": [event(1, delayMs=DAY_MS)]} for n in range(300)]
+        with contextlib.closing(self.daemon.http()) as connection:
+            results = batches.read(batches.send(connection, batches.encode(lines)))
+        self.assertEqual(sum("at" in result for result in results.values()), 300)
+        self.assertLess(self.metric("headway_store_commits_total") - before, 100)
+        self.restart(is_crash=True)
+        self.assertEqual([self.scheduled(f"user{n}") for n in range(300)], [["x"]] * 300)
+
+    def test_publishers_go_on_during_a_backup_which_is_whole(self):
+        def copy():
+            with contextlib.closing(self.daemon.http()) as connection:
+                connection.request("GET", "/backup")
+                backup.write_bytes(connection.getresponse().read())
+
+        backup = pathlib.Path(self.folder, "backup.db")
+        self.begin(store_max_bytes=128 * MIB)
+        self.call("PUT", "b", {**DURABLE, "keepBytes": 48 * MIB})
+        self.call("PUT", "busy", {**DURABLE, "keepBytes": 4 * MIB})
+        for _ in range(48):
+            self.call("POST", "b/events", event(900_000))
+        copier = threading.Thread(target=copy)
+        copier.start()
+        while copier.is_alive():
+            self.call("POST", "busy/events", event(900_000))
+        check = [HEADWAYD, f"--check-backup={backup}"]
+        self.assertIn("bus b: 48\n", subprocess.check_output(check, text=True))
 
 
 class ValueTest(JobsCase):
