@@ -7,33 +7,27 @@
 
 #include <unistd.h>
 
-/* Alone, it says that the first check is done. With a name, it says that this was confirmed. */
-#define CONFIRMED "confirmed:"
-
+/* @names: (nullable). */
 static gboolean
 contains (char **names, const char *name)
 {
-  return g_strv_contains ((const char *const *) names, name);
+  return names != NULL && g_strv_contains ((const char *const *) names, name);
 }
 
-static gboolean
-is_confirmed (const HwStanding *maker, const char *name)
+/* Returns: (transfer full) (nullable): the names of @maker without those that are in @losable but
+ * not in @present; NULL if that leaves all. */
+static char **
+dup_remaining (const HwStanding *maker, char **losable, char **present)
 {
-  g_autofree char *mark = g_strconcat (CONFIRMED, name, NULL);
+  g_autoptr (GStrvBuilder) kept = g_strv_builder_new ();
+  gboolean has_lost = FALSE;
 
-  return contains (maker->names, mark);
-}
-
-static void
-add_mark (HwStanding *maker, const char *name)
-{
-  guint n = g_strv_length (maker->names);
-
-  if (is_confirmed (maker, name))
-    return;
-  maker->names = g_renew (char *, maker->names, n + 2);
-  maker->names[n] = g_strconcat (CONFIRMED, name, NULL);
-  maker->names[n + 1] = NULL;
+  for (char **name = maker->names; *name != NULL; name++)
+    if (contains (present, *name) || !contains (losable, *name))
+      g_strv_builder_add (kept, *name);
+    else
+      has_lost = TRUE;
+  return has_lost ? g_strv_builder_end (kept) : NULL;
 }
 
 /* The account of a service with DynamicUser exists only while that runs. */
@@ -49,46 +43,35 @@ gboolean
 hw_maker_update (HwStanding *maker, GHashTable *table, gboolean *is_first)
 {
   g_autofree char *key = g_strjoinv ("\n", maker->names);
-  g_autoptr (GStrvBuilder) kept = g_strv_builder_new ();
-  g_auto (GStrv) former = NULL;
   char **present = g_hash_table_lookup (table, key);
-  gboolean has_lost = FALSE;
+  g_auto (GStrv) former = NULL;
 
-  *is_first = present != NULL && !is_confirmed (maker, "");
+  maker->awaits_check &= !g_hash_table_contains (table, key);
+  *is_first = present != NULL && maker->confirmed_names == NULL;
   if (present == NULL)
     return FALSE;
-  for (char **name = present; *is_first && *name != NULL; name++)
-    add_mark (maker, *name);
-  add_mark (maker, "");
-  for (char **name = maker->names; *name != NULL; name++)
-    if (contains (present, *name) || !is_confirmed (maker, *name))
-      g_strv_builder_add (kept, *name);
-    else
-      has_lost = TRUE;
-  former = g_steal_pointer (&maker->remaining_names);
-  maker->remaining_names = has_lost ? g_strv_builder_end (kept) : NULL;
-  return former == NULL || !has_lost ? (former != NULL) != has_lost
-                                     : !g_strv_equal ((const char *const *) former,
-                                                      (const char *const *) maker->remaining_names);
+  if (*is_first)
+    maker->confirmed_names = g_strdupv (present);
+  former = maker->remaining_names;
+  maker->remaining_names = dup_remaining (maker, maker->confirmed_names, present);
+  if (former == NULL || maker->remaining_names == NULL)
+    return former != maker->remaining_names;
+  return !g_strv_equal ((const char *const *) former, (const char *const *) maker->remaining_names);
 }
 
+/* A process of the maker may have got further names since. Those that it shows can be lost too. */
 void
 hw_maker_inherit (HwStanding *maker, const HwStanding *former)
 {
-  g_autoptr (GStrvBuilder) kept = g_strv_builder_new ();
-  gboolean has_lost = FALSE;
+  g_autoptr (GStrvBuilder) confirmed = g_strv_builder_new ();
 
-  for (guint i = 0; maker->names[i] != NULL; i++)
-    {
-      const char *name = maker->names[i];
-
-      if (is_confirmed (former, name))
-        add_mark (maker, name);
-      if (former->remaining_names == NULL || contains (former->remaining_names, name) ||
-          !contains (former->names, name))
-        g_strv_builder_add (kept, name);
-      else
-        has_lost = TRUE;
-    }
-  maker->remaining_names = has_lost ? g_strv_builder_end (kept) : NULL;
+  if (former->confirmed_names == NULL)
+    return;
+  for (char **name = maker->names; *name != NULL; name++)
+    if (contains (former->confirmed_names, *name) ||
+        (g_str_has_prefix (*name, "group:") && !contains (former->names, *name)))
+      g_strv_builder_add (confirmed, *name);
+  maker->confirmed_names = g_strv_builder_end (confirmed);
+  if (former->remaining_names != NULL)
+    maker->remaining_names = dup_remaining (maker, former->names, former->remaining_names);
 }

@@ -3,8 +3,7 @@
  * that the database has confirmed at the first check, because a process can also get a user or a
  * group from elsewhere. A name that returns counts again, so an outage does no lasting harm.
  *
- * A maker is the `issuer` of a token's standing. The outcome of the first check is among its names,
- * with a prefix that no rule can have, so that it is stored with them. */
+ * A maker is the `issuer` of a token's standing. */
 #pragma once
 
 #include "engine/caller.h"
@@ -13,7 +12,7 @@ G_BEGIN_DECLS
 
 /* Adds @maker to a table of hw_accounts_new_table(), unless it needs no check. */
 void hw_maker_enter (const HwStanding *maker, GHashTable *table);
-/* Applies the answer in @table. @is_first: (out): the names have changed, and have to be stored.
+/* Applies the answer in @table. @is_first: (out): `confirmed_names` has been set.
  * Returns: whether the rights of @maker may have changed. */
 gboolean hw_maker_update (HwStanding *maker, GHashTable *table, gboolean *is_first);
 /* Gives the maker of a renewed token the names that @former has lost or can lose. */

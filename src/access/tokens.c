@@ -26,9 +26,11 @@ static constexpr gint64 CHECK_US = G_TIME_SPAN_MINUTE;
 #define TOKENS_OF_OWNER_MAX 4096
 #define RIGHTS_LENGTH_MAX   1024
 
-/* Expiry, lifetime, digest, rights, names of the maker, id. Format 3 lacks the id. */
-#define RECORD_TYPE   "(xxssast)"
-#define RECORD_TYPE_3 "(xxssas)"
+/* Expiry, lifetime, digest, rights, names of the maker, id, and the confirmed and the remaining
+ * names of the maker. Format 11 lacks the last two, and format 3 also the id. */
+#define RECORD_TYPE    "(xxssastmasmas)"
+#define RECORD_TYPE_11 "(xxssast)"
+#define RECORD_TYPE_3  "(xxssas)"
 
 typedef struct
 {
@@ -39,7 +41,6 @@ typedef struct
   gint64 lifetime_us;   /* 0: no end */
   gboolean is_saving;
   gboolean is_displaced; /* it has left its place to a token that is being saved */
-  gboolean is_unknown;   /* to the leader of some cluster bus, with its present expiry */
 } Token;
 
 struct _HwTokens
@@ -57,6 +58,9 @@ struct _HwTokens
   guint timer_id;
   gint64 next_check_us; /* monotonic: of the makers */
   gboolean is_checking;
+  char *expiries; /* owned; NULL while no token expires: see hw_engine_tell_token_expiries() */
+  guint expiries_version;
+  gboolean has_new_expiry;
 };
 
 G_DEFINE_FINAL_TYPE (HwTokens, hw_tokens, G_TYPE_OBJECT)
@@ -190,6 +194,7 @@ put (HwTokens *self, Token *token)
     end_token (self, old);
   g_tree_replace (self->by_name, token->name, token);
   g_hash_table_replace (self->by_digest, token->digest, token);
+  self->has_new_expiry |= token->standing->expires_us > 0;
 }
 
 /* --- Requests -------------------------------------------------------------------------------- */
@@ -401,31 +406,29 @@ on_cancelled (const GError *cause, gpointer user_data)
   end_change (change, error);
 }
 
-/* The old secret is gone, so the caller gets the new one in any case. */
 static void
-on_told (const GError *error, gpointer user_data)
+tell_expiries (HwTokens *self)
 {
-  Change *change = user_data;
-  Token *token = g_tree_lookup (change->tokens->by_name, change->name);
-
-  if (error != NULL && token != NULL)
+  if (self->has_new_expiry)
     {
-      token->is_unknown = TRUE;
-      g_message ("the scheduled events of token \"%s\" do not have its new expiry yet: %s",
-                 token->name, error->message);
+      GString *text = g_string_new ("0");
+
+      for (GTreeNode *at = g_tree_node_first (self->by_name); at != NULL;
+           at = g_tree_node_next (at))
+        {
+          const HwStanding *standing = ((Token *) g_tree_node_value (at))->standing;
+          g_autofree char *identity = hw_standing_dup_token_identity (standing);
+
+          if (standing->expires_us > 0)
+            g_string_append_printf (text, " %s %" G_GINT64_FORMAT, identity, standing->expires_us);
+        }
+      g_free (self->expiries);
+      self->expiries = g_string_free (text, FALSE);
+      self->expiries_version++;
+      self->has_new_expiry = FALSE;
     }
-  end_change (change, NULL);
-}
-
-static void
-tell_expiry (HwTokens *self, Token *token, Change *change)
-{
-  HwCaller caller;
-
-  token->is_unknown = FALSE;
-  hw_caller_init_bearer (&caller, token->standing, self->engine->principals);
-  hw_engine_renew_token_events (self->engine, &caller, on_told, change);
-  hw_caller_clear (&caller);
+  if (self->expiries != NULL && !self->engine->is_shut_down)
+    hw_engine_tell_token_expiries (self->engine, self->expiries, self->expiries_version);
 }
 
 static void
@@ -459,21 +462,42 @@ on_saved (const GError *error, gpointer user_data)
     change->displaced->is_saving = change->displaced->is_displaced = FALSE;
   if (change->displaced != NULL && error == NULL)
     revoke_token (self, NULL, change->displaced, ignore_outcome, NULL);
+  if (error == NULL && text != NULL && !change->is_first)
+    tell_expiries (self);
   if (error == NULL && change->revoker.standing != NULL)
     hw_engine_cancel_token_events (self->engine, &change->revoker, owner, on_cancelled, change);
-  else if (error == NULL && text != NULL && !change->is_first && token->standing->expires_us > 0)
-    tell_expiry (self, token, change);
   else
     end_change (change, failure);
+}
+
+/* @names: (nullable). */
+static GVariant *
+save_names (char **names)
+{
+  return g_variant_new_maybe (G_VARIANT_TYPE_STRING_ARRAY,
+                              names != NULL ? g_variant_new_strv ((const char *const *) names, -1)
+                                            : NULL);
+}
+
+static char **
+load_names (GVariant *record, gsize index)
+{
+  g_autoptr (GVariant) maybe = g_variant_get_child_value (record, index);
+  g_autoptr (GVariant) names = g_variant_get_maybe (maybe);
+
+  return names != NULL ? g_variant_dup_strv (names, NULL) : NULL;
 }
 
 /* Returns: (transfer full). */
 static GVariant *
 make_record (const Token *token)
 {
+  const HwStanding *maker = token->standing->issuer;
+
   return g_variant_ref_sink (
-    g_variant_new ("(xxss^ast)", token->standing->expires_us, token->lifetime_us, token->digest,
-                   token->rights, token->standing->issuer->names, token->standing->token_id));
+    g_variant_new ("(xxss^ast@mas@mas)", token->standing->expires_us, token->lifetime_us,
+                   token->digest, token->rights, maker->names, token->standing->token_id,
+                   save_names (maker->confirmed_names), save_names (maker->remaining_names)));
 }
 
 /* Takes the text of @wanted. */
@@ -522,25 +546,26 @@ on_confirmed (GObject *source, GAsyncResult *result, gpointer user_data)
 {
   g_autoptr (HwTokens) self = user_data;
   g_autoptr (GHashTable) table = g_task_propagate_pointer (G_TASK (result), NULL);
-  gboolean has_change = FALSE, is_first;
+  gboolean has_change = FALSE;
 
   self->is_checking = FALSE;
   for (GTreeNode *at = g_tree_node_first (self->by_name); at != NULL; at = g_tree_node_next (at))
     {
       Token *token = g_tree_node_value (at);
       g_autoptr (GVariant) record = NULL;
+      gboolean must_save;
 
       if (!has_maker (token) || self->engine->is_shut_down)
         continue;
-      if (hw_maker_update (token->standing->issuer, table, &is_first))
+      if (hw_maker_update (token->standing->issuer, table, &must_save))
         {
-          has_change = TRUE;
+          has_change = must_save = TRUE;
           g_message (token->standing->issuer->remaining_names != NULL
                        ? "token %s: the user database lacks the account or a group of its maker"
                        : "token %s: the user database has all names of its maker again",
                      token->name);
         }
-      if (is_first && self->save != NULL)
+      if (must_save && self->save != NULL)
         self->save (token->name, record = make_record (token), NULL, NULL, self->save_data);
     }
   if (!has_change)
@@ -570,20 +595,9 @@ void
 hw_tokens_tick (HwTokens *self)
 {
   sweep (self, FALSE);
-  if (self->is_checking || g_get_monotonic_time () < self->next_check_us)
-    return;
-  hw_tokens_check_makers (self);
-  for (GTreeNode *at = g_tree_node_first (self->by_name); at != NULL; at = g_tree_node_next (at))
-    {
-      Token *token = g_tree_node_value (at);
-      Change wanted = { self, .done = ignore_outcome };
-
-      if (!token->is_unknown)
-        continue;
-      g_object_ref (self);
-      wanted.name = g_strdup (token->name);
-      tell_expiry (self, token, g_memdup2 (&wanted, sizeof wanted));
-    }
+  tell_expiries (self);
+  if (!self->is_checking && g_get_monotonic_time () >= self->next_check_us)
+    hw_tokens_check_makers (self);
 }
 
 /* --- Creating and renewing ------------------------------------------------------------------- */
@@ -869,7 +883,8 @@ hw_tokens_prove (HwTokens *self, const char *stub, const char *challenge)
 void
 hw_tokens_restore (HwTokens *self, const char *name, GVariant *record)
 {
-  gboolean has_id = g_variant_is_of_type (record, G_VARIANT_TYPE (RECORD_TYPE));
+  gboolean has_check = g_variant_is_of_type (record, G_VARIANT_TYPE (RECORD_TYPE));
+  gboolean has_id = has_check || g_variant_is_of_type (record, G_VARIANT_TYPE (RECORD_TYPE_11));
   g_auto (GStrv) maker = NULL;
   const char *rights = NULL;
   Token *token = NULL;
@@ -891,7 +906,29 @@ hw_tokens_restore (HwTokens *self, const char *name, GVariant *record)
   g_variant_get_child (record, 2, "s", &token->digest);
   if (has_id)
     g_variant_get_child (record, 5, "t", &token->standing->token_id);
+  if (has_check)
+    {
+      token->standing->issuer->confirmed_names = load_names (record, 6);
+      token->standing->issuer->remaining_names = load_names (record, 7);
+      token->standing->issuer->awaits_check = token->standing->issuer->confirmed_names != NULL;
+    }
   put (self, token);
+}
+
+gboolean
+hw_tokens_is_same_record (const char *first, const char *second)
+{
+  g_autoptr (GVariant) a = g_variant_parse (NULL, first, NULL, NULL, NULL);
+  g_autoptr (GVariant) b = g_variant_parse (NULL, second, NULL, NULL, NULL);
+  const char *digests[2] = { first, second };
+
+  if (a != NULL && b != NULL && g_str_has_prefix (g_variant_get_type_string (a), "(xxs") &&
+      g_str_has_prefix (g_variant_get_type_string (b), "(xxs"))
+    {
+      g_variant_get_child (a, 2, "&s", &digests[0]);
+      g_variant_get_child (b, 2, "&s", &digests[1]);
+    }
+  return g_str_equal (digests[0], digests[1]);
 }
 
 static gboolean
@@ -973,6 +1010,7 @@ hw_tokens_finalize (GObject *object)
   g_hash_table_unref (self->declared);
   g_tree_unref (self->by_name);
   g_free (self->own_file);
+  g_free (self->expiries);
   self->engine->find_token = NULL;
   g_object_unref (self->engine);
   G_OBJECT_CLASS (hw_tokens_parent_class)->finalize (object);

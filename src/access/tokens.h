@@ -26,6 +26,8 @@ typedef void (*HwTokenSave) (
 HwTokens *hw_tokens_new (HwEngine *engine, HwTokenSave save, gpointer user_data);
 /* Takes a record of the last run. A damaged one gives no right, and a warning. */
 void hw_tokens_restore (HwTokens *self, const char *name, GVariant *record);
+/* Whether two printed records are of one token, which has not been renewed between them. */
+gboolean hw_tokens_is_same_record (const char *first, const char *second);
 /* Replaces the declared tokens by @wanted, digest → name. Those that go end with their streams and
  * tickets. A declared token has only the rights that rules give it. */
 void hw_tokens_declare (HwTokens *self, GHashTable *wanted);

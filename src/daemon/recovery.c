@@ -3,6 +3,7 @@
 
 #include "daemon/recovery.h"
 
+#include "access/tokens.h"
 #include "daemon/daemon.h"
 #include "daemon/user.h"
 #include "store/backup.h"
@@ -76,7 +77,7 @@ check_same_tokens (HwRecords *saved, HwRecords *present, GError **error)
 
       if (text == NULL)
         g_string_append_printf (lines, _ ("  %s: only in the backup\n"), at.name);
-      else if (!g_str_equal (text, at.text))
+      else if (!hw_tokens_is_same_record (text, at.text))
         g_string_append_printf (lines, _ ("  %s: different in the backup\n"), at.name);
     }
   for (HwRecordIter at = { present, TOKEN_PREFIX }; hw_record_iter_next (&at);)

@@ -4,6 +4,7 @@
 #include "engine/join.h"
 
 #include "base/error.h"
+#include "engine/report-target.h"
 #include "engine/serialize.h"
 
 static constexpr gint64 RETRY_MS = 1000;
@@ -272,7 +273,9 @@ hw_engine_join (HwEngine *self,
   /* A request that is bound to fail must not leave a queue behind. */
   if (!hw_request_deserialize (&join->put, join->text, &error) ||
       !hw_group_name_check (request->group, &error) ||
-      !hw_request_get_group_options (request, &(HwGroupOptions){}, &error))
+      !hw_request_get_group_options (request, &(HwGroupOptions){}, &error) ||
+      (is_to_create_bus (join, request) &&
+       !hw_report_target_check_early (self, caller, request->options.report_to, &error)))
     finish (NULL, error, join);
   else if (is_to_create_bus (join, request))
     hw_engine_create (self, caller, name, &queue, now, on_bus, join);

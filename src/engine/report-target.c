@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "engine/event/topic.h"
+#include "engine/registry.h"
 #include "engine/serialize.h"
 
 #include <string.h>
@@ -18,6 +19,7 @@ typedef struct
   GVariant *text;   /* owned: the strings of `request` point into it */
   HwRequest request;
   gboolean is_forbidden;
+  gboolean is_unknown; /* the cluster has not said whether it has the bus */
   HwServe serve;
   HwReplyTo step;
   HwReplyTo *reply_to; /* borrowed */
@@ -39,6 +41,37 @@ finish (Check *self, const GError *error)
   g_free (self);
 }
 
+static GError *
+new_refusal (const char *target, gboolean is_forbidden, gboolean is_in_cluster)
+{
+  return g_error_new (
+    HW_ERROR, HW_ERROR_INVALID_OPTION,
+    is_forbidden ? "the caller may not publish to bus \"%s\", so the reports would be "
+                   "dropped; grant that permission first"
+    : is_in_cluster
+      ? "the cluster has no bus \"%s\", so the reports would be dropped; create it first"
+      : "there is no bus \"%s\", so the reports would be dropped; create it first",
+    target);
+}
+
+gboolean
+hw_report_target_check_early (HwEngine *engine,
+                              const HwCaller *caller,
+                              const char *target,
+                              GError **error)
+{
+  gboolean is_forbidden;
+
+  if (target == NULL || !hw_bus_name_check (target, strlen (target), NULL))
+    return TRUE;
+  is_forbidden = !hw_rights_check (&engine->rights, caller, HW_RIGHT_PUBLISH, target, NULL);
+  if (!is_forbidden && (hw_engine_lookup (engine, NULL, target, NULL) != NULL ||
+                        hw_registry_may_be_in_cluster (engine, target)))
+    return TRUE;
+  g_propagate_error (error, new_refusal (target, is_forbidden, FALSE));
+  return FALSE;
+}
+
 /* A program that declares its group at each start must not fail while the other bus is away. */
 static void
 on_group (const HwReply *reply, const GError *cause, gpointer user_data)
@@ -49,14 +82,9 @@ on_group (const HwReply *reply, const GError *cause, gpointer user_data)
 
   if (reply != NULL ? g_strcmp0 (reply->group.options.report_to, target) != 0
                     : cause->code == HW_ERROR_NO_SUCH_GROUP)
-    error = g_error_new (
-      HW_ERROR, HW_ERROR_INVALID_OPTION,
-      self->is_forbidden ? "the caller may not publish to bus \"%s\", so the reports would be "
-                           "dropped; grant that permission first"
-      : hw_log_is_in_cluster (self->bus->log)
-        ? "the cluster has no bus \"%s\", so the reports would be dropped; create it first"
-        : "there is no bus \"%s\", so the reports would be dropped; create it first",
-      target);
+    error = self->is_unknown
+              ? hw_error_new_unstored (HW_STORE_AWAY, "the bus of the reports cannot be looked up")
+              : new_refusal (target, self->is_forbidden, hw_log_is_in_cluster (self->bus->log));
   finish (self, error != NULL ? error : cause);
 }
 
@@ -65,7 +93,8 @@ on_looked_up (const HwLookup *lookup, gpointer user_data)
 {
   Check *self = user_data;
 
-  if (lookup->outcome != HW_LOOKUP_MISSING)
+  self->is_unknown = lookup->outcome == HW_LOOKUP_UNANSWERED;
+  if (lookup->outcome == HW_LOOKUP_FOUND)
     finish (self, NULL);
   else
     self->serve (self->engine, &self->caller, self->bus,
@@ -105,8 +134,9 @@ hw_report_target_check (HwEngine *engine,
   hw_caller_copy (&self->caller, caller);
   g_variant_get_data (self->text);
   hw_request_deserialize (&self->request, self->text, NULL);
-  if (is_forbidden ||
-      !hw_engine_wait_for_lookup (engine, target,
-                                  &(HwLookupWait){ &self->caller, on_looked_up, self }))
+  if (is_forbidden || !hw_registry_may_be_in_cluster (engine, target))
     on_looked_up (&(HwLookup){ HW_LOOKUP_MISSING }, self);
+  else if (!hw_engine_wait_for_lookup (engine, target,
+                                       &(HwLookupWait){ &self->caller, on_looked_up, self }))
+    on_looked_up (&(HwLookup){ HW_LOOKUP_UNANSWERED }, self);
 }

@@ -15,6 +15,12 @@ typedef void (*HwServe) (HwEngine *engine,
                          HwInstant now,
                          HwReplyTo *reply_to);
 
+/* For a group whose bus does not exist yet. It passes if only the cluster could tell. @target:
+ * (nullable). */
+gboolean hw_report_target_check_early (HwEngine *engine,
+                                       const HwCaller *caller,
+                                       const char *target,
+                                       GError **error);
 /* Answers @request with an error, or passes it to @serve, now or later. */
 void hw_report_target_check (HwEngine *engine,
                              const HwCaller *caller,

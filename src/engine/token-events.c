@@ -6,13 +6,16 @@
 #include "base/clock.h"
 #include "base/error.h"
 
-/* A GRcBox, to which each request has a reference. */
+static constexpr gint64 RETRY_US = 10 * G_TIME_SPAN_SECOND;
+
+/* One request to several buses. It is a GRcBox, to which each Visit has a reference. */
 typedef struct
 {
   HwCaller caller; /* owns its pointers */
-  GVariant *dict;  /* owned: the strings of the request point into it */
-  GError *error;   /* owned, nullable */
-  HwStoreDone done;
+  GVariant *dict;  /* owned: the strings of `request` point into it */
+  HwRequest request;
+  GError *error;    /* owned, nullable */
+  HwStoreDone done; /* nullable */
   gpointer user_data;
 } Round;
 
@@ -23,13 +26,28 @@ typedef struct
   HwReplyTo reply_to;
 } Visit;
 
+static Round *
+begin_round (const HwCaller *caller, HwOperationId operation, GVariant *dict)
+{
+  Round *self = g_rc_box_new0 (Round);
+
+  hw_caller_copy (&self->caller, caller);
+  self->dict = g_variant_ref_sink (dict);
+  hw_request_init (&self->request, operation, NULL);
+  hw_fields_parse (dict, hw_operations[operation].request, &self->request, &self->request.given,
+                   NULL);
+  return self;
+}
+
 static void
 end_round (gpointer data)
 {
   Round *self = data;
 
-  self->done (self->error, self->user_data);
+  if (self->done != NULL)
+    self->done (self->error, self->user_data);
   hw_caller_clear (&self->caller);
+  hw_request_clear (&self->request);
   g_clear_error (&self->error);
   g_variant_unref (self->dict);
 }
@@ -39,8 +57,13 @@ on_reply (const HwReply *reply, const GError *error, gpointer user_data)
 {
   g_autofree Visit *self = user_data;
 
-  if (error != NULL && error->code != HW_ERROR_NOT_AUTHORIZED && error->code != HW_ERROR_CLOSED &&
-      self->round->error == NULL)
+  if (error != NULL && self->round->request.operation == HW_OPERATION_RENEW_SCHEDULED)
+    {
+      self->bus->expiries.version = 0;
+      self->bus->expiries.retry_us = hw_clock_now ().monotonic_us + RETRY_US;
+    }
+  else if (error != NULL && error->code != HW_ERROR_NOT_AUTHORIZED &&
+           error->code != HW_ERROR_CLOSED && self->round->error == NULL)
     self->round->error = g_error_new (HW_ERROR, HW_ERROR_UNAVAILABLE, "bus \"%s\": %s",
                                       self->bus->log->name, error->message);
   g_object_unref (self->bus);
@@ -48,46 +71,55 @@ on_reply (const HwReply *reply, const GError *error, gpointer user_data)
 }
 
 static void
-visit_all (HwEngine *engine, const HwCaller *caller, HwOperationId operation, Round wanted)
+visit (Round *round, HwEngine *engine, HwBus *bus)
 {
-  g_autoptr (GPtrArray) buses = hw_engine_list (engine, caller);
-  Round *self = g_rc_box_dup (sizeof wanted, &wanted);
-  g_auto (HwRequest) request = {};
+  Visit *self = g_new (Visit, 1);
 
-  hw_caller_copy (&self->caller, caller);
-  hw_request_init (&request, operation, NULL);
-  hw_fields_parse (g_variant_ref_sink (self->dict), hw_operations[operation].request, &request,
-                   &request.given, NULL);
-  for (guint i = 0; i < buses->len; i++)
-    if (hw_log_is_in_cluster (((HwBus *) buses->pdata[i])->log))
-      {
-        Visit *visit = g_new (Visit, 1);
-
-        *visit =
-          (Visit){ g_rc_box_acquire (self), g_object_ref (buses->pdata[i]), { on_reply, visit } };
-        hw_engine_request (engine, &self->caller, visit->bus, &request, hw_clock_now (),
-                           &visit->reply_to);
-      }
-  g_rc_box_release_full (self, end_round);
+  *self = (Visit){ g_rc_box_acquire (round), g_object_ref (bus), { on_reply, self } };
+  hw_engine_request (engine, &round->caller, bus, &round->request, hw_clock_now (),
+                     &self->reply_to);
 }
 
+/* A bus that has scheduled events has a leader, and does not rest. */
 void
-hw_engine_renew_token_events (HwEngine *self,
-                              const HwCaller *caller,
-                              HwStoreDone done,
-                              gpointer user_data)
+hw_engine_tell_token_expiries (HwEngine *self, const char *expiries, guint version)
 {
-  visit_all (self, caller, HW_OPERATION_RENEW_SCHEDULED,
-             (Round){
-               .dict = g_variant_new ("a{sv}", NULL), .done = done, .user_data = user_data });
+  const HwCaller own = { .principal = self->principals->system, .may_all = TRUE };
+  g_autoptr (GPtrArray) buses = hw_engine_list_awake (self);
+  Round *round = NULL;
+
+  for (guint i = 0; i < buses->len; i++)
+    {
+      HwBus *bus = buses->pdata[i];
+
+      if (!hw_log_is_in_cluster (bus->log) || bus->log->cluster.leader == NULL)
+        bus->expiries.version = 0;
+      else if (bus->expiries.version != version &&
+               hw_clock_now ().monotonic_us >= bus->expiries.retry_us)
+        {
+          if (round == NULL)
+            round = begin_round (&own, HW_OPERATION_RENEW_SCHEDULED,
+                                 g_variant_new_parsed ("{'expiries': <%s>}", expiries));
+          bus->expiries.version = version;
+          visit (round, self, bus);
+        }
+    }
+  if (round != NULL)
+    g_rc_box_release_full (round, end_round);
 }
 
 void
 hw_engine_cancel_token_events (
   HwEngine *self, const HwCaller *caller, const char *owner, HwStoreDone done, gpointer user_data)
 {
-  visit_all (self, caller, HW_OPERATION_CANCEL_SCHEDULED,
-             (Round){ .dict = g_variant_new_parsed ("{'all': <true>, 'owner': <%s>}", owner),
-                      .done = done,
-                      .user_data = user_data });
+  g_autoptr (GPtrArray) buses = hw_engine_list (self, caller);
+  Round *round = begin_round (caller, HW_OPERATION_CANCEL_SCHEDULED,
+                              g_variant_new_parsed ("{'all': <true>, 'owner': <%s>}", owner));
+
+  round->done = done;
+  round->user_data = user_data;
+  for (guint i = 0; i < buses->len; i++)
+    if (hw_log_is_in_cluster (((HwBus *) buses->pdata[i])->log))
+      visit (round, self, buses->pdata[i]);
+  g_rc_box_release_full (round, end_round);
 }

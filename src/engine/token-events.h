@@ -1,21 +1,18 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* Tells the leaders of all joined cluster buses that a token was renewed or revoked, because they
- * publish its scheduled events without asking its machine. */
+/* Tells the leaders of the joined cluster buses when tokens expire or that one was revoked, because
+ * they publish the scheduled events of a token without asking its machine. */
 #pragma once
 
 #include "engine/requests.h"
 
 G_BEGIN_DECLS
 
-/* Both call @done once, maybe before they return, with the first error. They pass over the buses on
- * which @caller has no permission. */
-
-/* @caller: the token itself. */
-void hw_engine_renew_token_events (HwEngine *self,
-                                   const HwCaller *caller,
-                                   HwStoreDone done,
-                                   gpointer user_data);
-/* @owner: "token:NAME". */
+/* Sends @expiries, in the form of hw_token_expiries_print(), to each leader that has not confirmed
+ * this @version yet. Call it regularly, because buses are joined and requests fail. */
+void hw_engine_tell_token_expiries (HwEngine *self, const char *expiries, guint version);
+/* Calls @done once, maybe before it returns, with the first error. It passes over the buses on
+ * which
+ * @caller has no permission. @owner: "token:NAME". */
 void hw_engine_cancel_token_events (
   HwEngine *self, const HwCaller *caller, const char *owner, HwStoreDone done, gpointer user_data);
 

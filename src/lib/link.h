@@ -35,9 +35,10 @@ typedef struct
   gboolean is_from_environment; /* `uri` is that of HEADWAY_ADDRESS */
   HwPlacements placements;
 
-  GMutex lock;                 /* guards the members below */
-  char *token;                 /* owned, nullable */
-  guint scheduled_duplicates;  /* see HeadwayClient:scheduled-duplicates */
+  GMutex lock;                /* guards the members below */
+  char *token;                /* owned, nullable */
+  guint scheduled_duplicates; /* see HeadwayClient:scheduled-duplicates */
+  guint scheduled_twins;
   gint64 token_expires_at;     /* see HeadwayClient:token-expires-at */
   GHashTable *advice;          /* owned: the set of the warnings that advice.h has given */
   GDBusConnection *connection; /* owned, nullable */

@@ -202,6 +202,11 @@ class Jobs(JobCase):
         self.assertNotIn("history", self.jobs("1")[0])
         self.assertIn("missing", self.run_headway("purge", "missing", status=1)[1])
 
+    def test_a_refused_report_target_leaves_no_queue(self):
+        refusal = self.run_headway("group", "create", "b", "g", "--report-to=r", status=1)[1]
+        self.assertIn('no bus "r"', refusal)
+        self.run_headway("info", "b", status=1)
+
     def test_purge_says_where_it_has_stopped(self):
         self.run_headway("create", "b", "--queue")
         self.publish(2)

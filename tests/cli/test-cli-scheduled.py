@@ -188,6 +188,16 @@ class Tokens(Case):
                 f"--http={self.tcp_url}", "pub", "b", "t", *arguments, plain=True, stdin=stdin
             )
 
+    def test_the_recurring_event_of_another_owner_is_not_doubled_in_silence(self):
+        token, nightly = self.create_token(), ("1", "--every=1d", "--key=k")
+        self.run_headway("create", "b", "--storage=durable")
+        self.assertEqual(self.publish(token, *nightly)[1], "")
+        self.assertIn("token:app has", self.run_headway("pub", "b", "t", *nightly, status=1)[1])
+        self.run_headway("scheduled", "b", "--cancel=k")
+        self.run_headway("pub", "b", "t", *nightly)
+        for _ in "first", "repeated":
+            self.assertIn("both are published", self.publish(token, *nightly)[1])
+
     def test_revoke_counts_the_waiting_events_of_that_token(self):
         self.run_headway("pub", "b", "t", "0", "--in=1h")
         for count, said in (

@@ -73,6 +73,7 @@ class TimedTest(ClusterCase):
             b.call("POST", "/events", event, **bearer)
         wait_until(lambda: "token expired: expired" in b.daemon.errors(), "the expiry")
         b.shell("headway token renew renewed --expires=1h")
+        b.call("DELETE", "/scheduled?key=none")
         a.stop()
         wait_until(lambda: b.ask("GET", "/scheduled")[0] == 200, "the new leader")
         for name in "expired", "renewed":

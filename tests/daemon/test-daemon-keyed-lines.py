@@ -91,8 +91,9 @@ class KeyedLines(Case):
         self.assertIn(self.count_key_records(), range(20, 60))
         self.begin("key-seconds=1\n")
         wait_until(lambda: self.upload(keyed(1, 1279)).get("duplicates", 0) == 0, "the expiry")
-        wait_until(lambda: self.upload(keyed(1, 1279)).get("duplicates", 0) == 0, "the next one")
-        self.assertLessEqual(self.count_key_records(), 1)
+        # Each new key also removes two expired ones.
+        self.upload(keyed(1280, 2000)[:704])
+        self.assertLess(self.count_key_records(), 19)
 
     def test_a_key_outlasts_its_neighbors_in_a_record_through_moves_and_a_crash(self):
         def chain(key):

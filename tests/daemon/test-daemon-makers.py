@@ -6,6 +6,7 @@ headwayd sees tables of users and groups of the test's own, in a mount namespace
 """
 import os
 import pathlib
+import re
 import subprocess
 
 from access_case import AccessCase, bearer
@@ -42,8 +43,9 @@ class MakerTest(AccessCase):
                 text=True,
             )
         files = pathlib.Path(self.folder, "state").glob
+        confirmed = re.compile(rb"uint64 \d+, (just )?(@mas )?\['uid:1'")
         wait_until(
-            lambda: any(b"confirmed:" in path.read_bytes() for path in files("headway.db*")),
+            lambda: any(confirmed.search(path.read_bytes()) for path in files("headway.db*")),
             "the first check",
         )
         return token.strip()
@@ -99,6 +101,9 @@ class MakerTest(AccessCase):
         self.ask("POST", "/bus/plant/scheduled/advance", {"key": "k"}, **own)
         self.ask("POST", "/bus/plant/events", {"topic": "t", "data": "now"}, **own)
         self.ask("POST", "/bus/plant/jobs/cancel", {"all": True}, **own)
+        self.assert_clean(self.daemon)
+        self.launch()
+        own = bearer(self.own_token())
         self.assertEqual([get(bus)["lastEventId"] for bus in ("plant", "plant-reports")], [1, 0])
         self.change_tables(USER, "ann", "has all names")
         wait_until(

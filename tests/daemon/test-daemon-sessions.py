@@ -216,12 +216,16 @@ class UseTest(SessionsCase):
 
     def test_a_group_keeps_the_bus_that_it_may_report_to(self):
         self.begin()
-        token = self.make_token("owner", "publish,work,manage s*")
+        tokens = {
+            name: self.make_token(name, "publish,work,manage *") for name in ("foreign", "sink")
+        }
         self.do("PUT", "/bus/source", {"storage": "durable"})
         buses = self.create("foreign", "sink")
         self.rest()
         for bus in buses:
+            token = tokens[bus.partition("-")[0]]
             self.do("PUT", f"/bus/source/groups/{bus}", {"reportTo": bus}, **token)
+        self.do("DELETE", "/tokens/foreign")
         self.rest(8 * DAY)
         self.daemon.close()
         self.begin()

@@ -601,7 +601,7 @@ class FilesTest(StorageCase):
     def test_a_later_format_ends_the_start_and_stays_untouched(self) -> None:
         self.begin()
         self.assert_clean(self.daemon)
-        for number in (12, 13):
+        for number in (13, 14):
             with contextlib.closing(sqlite3.connect(f"{self.folder}/state/headway.db")) as file:
                 file.executescript(f"PRAGMA locking_mode = EXCLUSIVE; PRAGMA user_version = {number}")
                 after_crash = self.files()

@@ -8,10 +8,10 @@ import pathlib
 import subprocess
 import threading
 
-import batches
 from daemon_harness import HEADWAYD, main, wait_until
 from jobs_case import JobsCase
 from limits_case import DAY_MS, DURABLE, MIB, QUEUE, event
+from support import batches
 
 
 class StoreTest(JobsCase):

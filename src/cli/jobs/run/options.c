@@ -69,8 +69,7 @@ check_combination (const HwRunOptions *options, GError **error)
   if (has_command + (options->again > 0) + options->resumes > 1)
     return hw_cli_refuse (error, _ ("only one of COMMAND, --again and --resume can be given"));
   if (options->only_delayed && (!options->resumes || options->queue != NULL))
-    return hw_cli_refuse (error,
-                          _ ("--delayed requires --resume, and cannot be used with --queue"));
+    return hw_cli_refuse (error, _ ("--delayed requires --resume, which then covers all queues"));
   if (options->continued != NULL)
     return !(has_job || options->resumes || options->parallel > 0 || describes_job (options) ||
              options->uses_nul || options->detaches || options->keeps_order || options->halts) ||
