@@ -31,11 +31,17 @@ dup_remaining (const HwStanding *maker, char **losable, char **present)
 }
 
 /* The account of a service with DynamicUser exists only while that runs. */
+gboolean
+hw_maker_is_exempt (const HwStanding *maker)
+{
+  return g_str_has_prefix (maker->names[0], "unit:") ||
+         hw_rules_is_owner ((const char *const *) maker->names, (guint32) getuid ());
+}
+
 void
 hw_maker_enter (const HwStanding *maker, GHashTable *table)
 {
-  if (!g_str_has_prefix (maker->names[0], "unit:") &&
-      !hw_rules_is_owner ((const char *const *) maker->names, (guint32) getuid ()))
+  if (!hw_maker_is_exempt (maker))
     g_hash_table_insert (table, g_strjoinv ("\n", maker->names), NULL);
 }
 
@@ -65,7 +71,7 @@ hw_maker_inherit (HwStanding *maker, const HwStanding *former)
 {
   g_autoptr (GStrvBuilder) confirmed = g_strv_builder_new ();
 
-  if (former->confirmed_names == NULL)
+  if (former->confirmed_names == NULL || hw_maker_is_exempt (maker))
     return;
   for (char **name = maker->names; *name != NULL; name++)
     if (contains (former->confirmed_names, *name) ||

@@ -10,7 +10,8 @@
 
 G_BEGIN_DECLS
 
-/* Adds @maker to a table of hw_accounts_new_table(), unless it needs no check. */
+gboolean hw_maker_is_exempt (const HwStanding *maker);
+/* Adds @maker to a table of hw_accounts_new_table(), unless it is exempt. */
 void hw_maker_enter (const HwStanding *maker, GHashTable *table);
 /* Applies the answer in @table. @is_first: (out): `confirmed_names` has been set.
  * Returns: whether the rights of @maker may have changed. */

@@ -59,7 +59,8 @@ struct _HwTokens
   gint64 next_check_us; /* monotonic: of the makers */
   gboolean is_checking;
   char *expiries; /* owned; NULL while no token expires: see hw_engine_tell_token_expiries() */
-  guint expiries_version;
+  guint
+    expiries_version; /* counts renewals, from 1; a new token tells its expiry as it schedules */
   gboolean has_new_expiry;
 };
 
@@ -424,7 +425,6 @@ tell_expiries (HwTokens *self)
         }
       g_free (self->expiries);
       self->expiries = g_string_free (text, FALSE);
-      self->expiries_version++;
       self->has_new_expiry = FALSE;
     }
   if (self->expiries != NULL && !self->engine->is_shut_down)
@@ -463,7 +463,10 @@ on_saved (const GError *error, gpointer user_data)
   if (change->displaced != NULL && error == NULL)
     revoke_token (self, NULL, change->displaced, ignore_outcome, NULL);
   if (error == NULL && text != NULL && !change->is_first)
-    tell_expiries (self);
+    {
+      self->expiries_version++;
+      tell_expiries (self);
+    }
   if (error == NULL && change->revoker.standing != NULL)
     hw_engine_cancel_token_events (self->engine, &change->revoker, owner, on_cancelled, change);
   else
@@ -906,7 +909,7 @@ hw_tokens_restore (HwTokens *self, const char *name, GVariant *record)
   g_variant_get_child (record, 2, "s", &token->digest);
   if (has_id)
     g_variant_get_child (record, 5, "t", &token->standing->token_id);
-  if (has_check)
+  if (has_check && !hw_maker_is_exempt (token->standing->issuer))
     {
       token->standing->issuer->confirmed_names = load_names (record, 6);
       token->standing->issuer->remaining_names = load_names (record, 7);
@@ -1033,6 +1036,7 @@ hw_tokens_init (HwTokens *self)
 {
   self->by_name = g_tree_new_full (compare_names, NULL, NULL, (GDestroyNotify) token_free);
   self->by_digest = g_hash_table_new (g_str_hash, g_str_equal);
+  self->expiries_version = 1;
   self->declared =
     g_hash_table_new_full (g_str_hash, g_str_equal, NULL, (GDestroyNotify) token_free);
 }

@@ -57,10 +57,10 @@ on_reply (const HwReply *reply, const GError *error, gpointer user_data)
 {
   g_autofree Visit *self = user_data;
 
-  if (error != NULL && self->round->request.operation == HW_OPERATION_RENEW_SCHEDULED)
+  if (self->round->request.operation == HW_OPERATION_RENEW_SCHEDULED)
     {
-      self->bus->expiries.version = 0;
-      self->bus->expiries.retry_us = hw_clock_now ().monotonic_us + RETRY_US;
+      self->bus->expiries.version = error == NULL ? self->bus->expiries.version : 0;
+      self->bus->expiries.retry_us = error == NULL ? 0 : hw_clock_now ().monotonic_us + RETRY_US;
     }
   else if (error != NULL && error->code != HW_ERROR_NOT_AUTHORIZED &&
            error->code != HW_ERROR_CLOSED && self->round->error == NULL)
@@ -101,6 +101,8 @@ hw_engine_tell_token_expiries (HwEngine *self, const char *expiries, guint versi
             round = begin_round (&own, HW_OPERATION_RENEW_SCHEDULED,
                                  g_variant_new_parsed ("{'expiries': <%s>}", expiries));
           bus->expiries.version = version;
+          /* An older list must not overtake a newer one. */
+          bus->expiries.retry_us = G_MAXINT64;
           visit (round, self, bus);
         }
     }
