@@ -502,8 +502,8 @@ export async function aSignalAbortsAPublishThatWaitsForAConnection(bus) {
     },
     async (other) => {
       const { signal } = new AbortController();
-      const publishes = Array.from({ length: 65 }, (_, n) =>
-        other.publish(bus, 't', 1, n === 64 ? { signal } : {}),
+      const calls = Array.from({ length: 65 }, (_, n) =>
+        n === 64 ? other.publish(bus, 't', 1, { signal }) : other.request('GET', '/health'),
       );
       for (const early of [AbortSignal.abort(), AbortSignal.timeout(10)])
         await assert.rejects(
@@ -511,8 +511,8 @@ export async function aSignalAbortsAPublishThatWaitsForAConnection(bus) {
           (error) => error === early.reason,
         );
       gate.abort();
-      await Promise.all(publishes);
-      // A publish that timed out to make room would have been repeated.
+      await Promise.all(calls);
+      // A call that timed out to make room would have been repeated.
       assert.deepEqual([requests, getEventListeners(signal, 'abort')], [65, []]);
     },
   );

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
-// The publishers of a client share requests. test-node.py runs these as it does those of
-// node-cases.mjs.
+// The publishers and the overlapping publishes of a client share requests. test-node.py runs these
+// as it does those of node-cases.mjs.
 import assert from 'node:assert/strict';
 import { subscribe } from 'node:diagnostics_channel';
+import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
 
 import { answer, client, range, startProxy, until } from './node-rig.mjs';
@@ -285,4 +286,129 @@ export async function aSharedRequestOvertakesNoSubscription(bus) {
   assert.deepEqual(routesOf(proxy), ['bus', 'batches']);
   assert.equal((await events.next()).value.id, 1);
   await events.return();
+}
+
+/** Publishes to another bus first, so that the calls of `begin` overlap with that publish. */
+async function overlap(sender, bus, begin) {
+  const first = sender.publish(`${bus}.first`, 't', 0);
+  return (await Promise.allSettled([first, ...begin()])).slice(1);
+}
+
+/** Lets the proxy keep each request that `isHeld` selects. Returns the functions that pass them. */
+function holdAll(proxy, isHeld) {
+  const held = [];
+  const fault = (response, pass) => {
+    proxy.faults.push(fault);
+    if (isHeld(proxy.requests.at(-1))) held.push(Object.assign(() => pass(), { response }));
+    else pass();
+  };
+  proxy.faults.push(fault);
+  return held;
+}
+
+export async function overlappingPublishesShareARequestAndKeepTheirOutcomes(bus) {
+  const proxy = await startProxy();
+  const event = { topic: 't', data: 'many' };
+  const listCalls = (name) => [
+    () => proxy.client.publish(name, 't', 'a\n"é', { key: 'k.1' }),
+    () => proxy.client.publish(name, 't', 2, { key: 'k.2', signal: AbortSignal.timeout(1e6) }),
+    () => proxy.client.publish(name, 't', 'a\n"é', { key: 'k.1' }),
+    () => proxy.client.publish(name, 't', 'other', { key: 'k.1' }),
+    () => proxy.client.publish(name, '*', 1, { key: 'topic' }),
+    () => proxy.client.publish(name, 't', 1, { key: 'priority', priority: 99 }),
+    () => proxy.client.publishMany(name, [event, event]),
+    () => proxy.client.publishMany(name, [event, { topic: '*', data: 1 }], { key: 'many' }),
+    () => proxy.client.publishMany(name, []),
+  ];
+  const describe = ({ value, reason }) => value ?? { ...reason };
+  const alone = [];
+  for (const call of listCalls(`${bus}.alone`)) alone.push(...(await Promise.allSettled([call()])));
+  assert.deepEqual(new Set(routesOf(proxy)), new Set(['bus']));
+  const shared = await overlap(proxy.client, bus, () => listCalls(bus).map((call) => call()));
+  assert.deepEqual(shared.map(describe), alone.map(describe));
+  assert.deepEqual(routesOf(proxy).sort(), ['batches', 'bus']);
+  assert.deepEqual(await stored(bus), ['a\n"é', 2, 'many', 'many']);
+}
+
+export async function publishesAndPublishersRememberOneRefusal(bus) {
+  const proxy = await startProxy({ retryMs: 0 });
+  const refuse = (response, pass) =>
+    proxy.requests.at(-1).path === '/batches' ? answer(403)(response) : pass();
+  proxy.faults.push(refuse, refuse);
+  for (const round of range(2))
+    await Promise.all(range(3).map(() => proxy.client.publish(bus, 't', round)));
+  await createCrowd(proxy.client, bus, 2)(2);
+  assert.equal(routesOf(proxy).filter((route) => route === 'batches').length, 1);
+  assert.deepEqual(await stored(bus), [0, 0, 0, 1, 1, 1, 2, 2]);
+}
+
+export async function aSharedPublishWhoseAnswerIsLostIsInDoubtOrRepeated(bus) {
+  for (const retryMs of [0, 60_000]) {
+    const proxy = await startProxy({ retryMs });
+    const lose = (response, pass) =>
+      proxy.requests.at(-1).path === '/batches'
+        ? pass((reply) => text(reply).then(() => response.destroy()))
+        : pass();
+    proxy.faults.push(lose, lose);
+    const outcomes = await overlap(proxy.client, bus, () =>
+      range(2).map((n) => proxy.client.publish(bus, 't', n, { key: `k${n}` })),
+    );
+    assert.deepEqual(
+      outcomes.map(({ value, reason }) => value ?? `${reason.key} ${reason.inDoubt}`),
+      retryMs ? [1, 2] : ['k0 true', 'k1 true'],
+    );
+  }
+  assert.deepEqual(await stored(bus), [0, 1]);
+}
+
+export async function aSignalEndsOnlyItsOwnPublish(bus) {
+  const proxy = await startProxy();
+  const held = holdAll(proxy, ({ path }) => path === '/batches');
+  const stops = range(5).map(() => new AbortController());
+  const publish = (n) => proxy.client.publish(bus, 't', n, { signal: stops[n].signal });
+  const abort = (n, call) => {
+    stops[n].abort();
+    return assert.rejects(call, (error) => error === stops[n].signal.reason);
+  };
+  let calls;
+  const ended = overlap(proxy.client, bus, () => (calls = range(3).map(publish)));
+  await abort(0, calls[0]);
+  await until(() => held.length === 1);
+  await abort(1, calls[1]);
+  held[0]();
+  assert.deepEqual([(await ended)[2].value, await stored(bus)], [2, [1, 2]]);
+
+  // A request that no call waits for must not keep its connection, and with it the process.
+  void overlap(proxy.client, bus, () => (calls = [3, 4].map(publish)));
+  await until(() => held.length === 2);
+  await Promise.all([abort(3, calls[0]), abort(4, calls[1]), once(held[1].response, 'close')]);
+}
+
+export async function aSlowBusGetsHalfOfTheConnectionsAndHoldsUpNoOther(bus) {
+  const proxy = await startProxy();
+  const held = holdAll(proxy, ({ body }) => body.includes('"slow"'));
+  const slow = Promise.all(range(5000).map((n) => proxy.client.publish(bus, 'slow', n)));
+  await until(() => held.length >= 32);
+  await Promise.all(range(300).map((n) => proxy.client.publish(`${bus}.other`, 't', n)));
+  assert.equal(await proxy.client.position(bus), '0');
+  const lines = proxy.requests.map(({ body }) => body.split('\n').length - 1);
+  assert.deepEqual([held.length, Math.max(...lines)], [32, 128]);
+  proxy.faults.length = 0;
+  for (const pass of held) pass();
+  assert.equal(new Set(await slow).size, 5000);
+}
+
+// @long
+export async function aHundredThousandPublishesStayWithinTheLimits(bus) {
+  const sockets = [];
+  subscribe('net.client.socket', ({ socket }) => sockets.push(socket));
+  const statuses = new Set();
+  subscribe('http.client.response.finish', ({ response }) => statuses.add(response.statusCode));
+  const ids = await Promise.all(
+    range(100_000).map((n) => client.publish(`${bus}.${n % 50}`, 't', n)),
+  );
+  // Only the rate limit may refuse a request.
+  statuses.delete(429);
+  assert.deepEqual([Math.max(...new Set(ids)), [...statuses]], [2000, [200]]);
+  assert.ok(sockets.length <= 64, `${sockets.length}`);
 }
