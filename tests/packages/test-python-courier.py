@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The publishers of an AsyncClient share requests to `POST /batches`."""
+"""The publishers and overlapping publishes of an AsyncClient share requests to `POST /batches`."""
 import asyncio
 import copy
 import json
@@ -243,6 +243,90 @@ class Sharing(flavors.Asyncio):
         wait_for(lambda: self.stored() == [["a"]] * 3, "the first strings")
         turns = self.client._courier.turns
         wait_for(lambda: self.call(lambda: [*map(len, turns.values())]) == [3], "one turn")
+
+
+class Publishes(flavors.Asyncio):
+    shared, lone, answer_in_part = Sharing.shared, Sharing.lone, Sharing.answer_in_part
+    outcomes = Sharing.outcomes
+
+    def overlap(self, *calls):
+        """Starts `calls` while a publish to another bus is under way, and returns their tasks."""
+        calls = self.client.publish(f"{self.bus}.first", "t"), *calls
+        first, *tasks = self.call(lambda: [*map(asyncio.ensure_future, calls)])
+        self.outcomes([first])
+        return tasks
+
+    def publish_all(self, *items):
+        return self.overlap(*(self.client.publish(self.bus, "t", x, key=f"k.{x}") for x in items))
+
+    def stored(self):
+        return [event.data for event in self.direct.history(self.bus)]
+
+    def test_they_share_a_request_and_keep_their_outcomes(self):
+        def list_calls(bus):
+            return [
+                self.client.publish(bus, "t", "a\né", key="k.1"),
+                self.client.publish(bus, "t", 2, key="k.2"),
+                self.client.publish(bus, "t", "a\né", key="k.1"),
+                self.client.publish(bus, "t", "other", key="k.1"),
+                self.client.publish(bus, "*", key="topic"),
+                self.client.publish_many(bus, [("t", 3), ("t", 4)]),
+                self.client.publish_many(bus, [("t", 5), ("*", 6)], key="many"),
+                self.client.publish_many(bus, []),
+            ]
+
+        def describe(outcomes):
+            return [getattr(outcome, "__dict__", outcome) for outcome in outcomes]
+
+        alone = [self.outcomes([call])[0] for call in list_calls(f"{self.bus}.alone")]
+        self.assertEqual(self.shared(), [])
+        shared = self.outcomes(self.overlap(*list_calls(self.bus)))
+        self.assertEqual(describe(shared), describe(alone))
+        self.assertEqual([len(request.body) for request in self.shared()], [8])
+        self.assertEqual(self.stored(), ["a\né", 2, 3, 4])
+
+    def test_publishers_remember_their_refusal(self):
+        self.client = self.connect(retry_for=0)
+        self.proxy.spoil("/batches", (403, {}, ""))
+        self.outcomes(self.publish_all(1, 2))
+        self.outcomes(self.publish_all(3, 4))
+        self.outcomes([self.client.publisher(self.bus).pipe("t", [x]) for x in (5, 6)])
+        self.assertEqual((len(self.shared()), sorted(self.stored())), (1, [1, 2, 3, 4, 5, 6]))
+
+    def test_without_an_answer_they_are_in_doubt_or_repeated(self):
+        self.proxy.spoil("/batches", "answer")
+        self.assertEqual((self.outcomes(self.publish_all(1, 2)), self.stored()), ([1, 2], [1, 2]))
+        self.client = self.connect(retry_for=0)
+        self.proxy.spoil("/batches", "request")
+        errors = self.outcomes(self.publish_all(3, 4))
+        self.assertEqual([(e.key, e.in_doubt) for e in errors], [("k.3", True), ("k.4", True)])
+
+    def test_a_cancellation_ends_only_its_own_call(self):
+        self.proxy.spoil("/batches", "silence")
+        cancelled, kept, last = self.publish_all(1, 2, 3)
+        wait_for(self.shared, "the request")
+        self.call(cancelled.cancel)
+        self.answer_in_part({"firstId": 7, "line": 2})
+        self.assertEqual((self.outcomes([kept]), last.done()), ([7], False))
+        self.call(last.cancel)
+        wait_for(lambda: self.shared()[0].connection in self.proxy.ended, "the end of the request")
+
+    def test_a_slow_bus_gets_half_of_the_connections_and_holds_up_no_other(self):
+        def list_slow():
+            return [each for each in self.shared() if each.body[0]["bus"] == self.bus]
+
+        self.proxy.spoil(f'"bus":"{self.bus}"', "silence", 32)
+        tasks = self.publish_all(*range(4500))
+        wait_for(lambda: len(list_slow()) >= 32, "the requests")
+        others = [self.client.publish(f"{self.bus}.other", "t") for _ in range(300)]
+        self.assertEqual(sorted(self.outcomes(others)), [*range(1, 301)])
+        self.assertEqual([len(request.body) for request in list_slow()], [128] * 32)
+
+        self.client._settings.timeout = 0.01
+        error = self.refusal(self.client.publish, self.bus, "t", "late")
+        self.assertEqual((error.code, error.in_doubt), ("unavailable", False))
+        self.call(lambda: [task.cancel() for task in tasks[:-2]])
+        self.assertEqual((self.outcomes(tasks)[-2:], self.stored()), ([1, 2], [4498, 4499]))
 
 
 class ForwardProxy(flavors.ForwardProxy, Sharing):
