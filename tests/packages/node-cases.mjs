@@ -7,7 +7,10 @@ import dns from 'node:dns';
 import { getEventListeners, once } from 'node:events';
 import http from 'node:http';
 import net from 'node:net';
+import { json } from 'node:stream/consumers';
+import { mock } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Worker as Thread } from 'node:worker_threads';
 
 import { Client, HeadwayError, Job, JobFailed, PermanentFailure, Retry } from 'headway-client';
 
@@ -914,4 +917,25 @@ export async function manyWaitsShareFewConnectionsAndHoldUpNothing(bus) {
   assert.equal(await waits[299], 'last');
   stop.abort();
   await Promise.allSettled(waits);
+}
+
+export async function theLeaseThreadLearnsOfAllJobsWithoutAMessageForEach(bus) {
+  const { LeaseThread } = await import('./node_modules/headway-client/dist/lease-thread.js');
+  const postMessage = mock.method(Thread.prototype, 'postMessage');
+  const extended = new Set();
+  const server = http.createServer(async (request, response) => {
+    for (const receipt of (await json(request)).receipts) extended.add(receipt);
+    response.end('{}');
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const address = { prefix: '', target: { host: '127.0.0.1', port: server.address().port } };
+  const thread = new LeaseThread({ address }, '', bus, 1000, onWarning);
+  const receipts = Array.from({ length: 5000 }, (_, n) => String(n).padStart(40, 'r'));
+  thread.noteExtension(receipts.slice(0, 10));
+  for (const receipt of receipts.slice(10)) thread.add([receipt]);
+  assert.ok(postMessage.mock.callCount() < 10, `${postMessage.mock.callCount()}`);
+  while (extended.size < receipts.length) await sleep(10);
+  assert.deepEqual(extended, new Set(receipts));
+  thread.close();
+  server.close();
 }
