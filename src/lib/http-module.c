@@ -310,6 +310,36 @@ disconnect_task (GTask *task)
   g_signal_handlers_disconnect_by_data (((Exchange *) g_task_get_task_data (task))->message, task);
 }
 
+/* @size: of @piece, 0 at the end of the body, or -1 with @error. Returns: FALSE if the task has
+ * ended. */
+static gboolean
+add_piece (GTask *task, GInputStream *stream, const void *piece, gssize size, GError *error)
+{
+  Exchange *self = g_task_get_task_data (task);
+  gboolean is_success = SOUP_STATUS_IS_SUCCESSFUL (soup_message_get_status (self->message));
+  gsize limit = is_success ? ANSWER_BYTES_MAX : ERROR_PAGE_BYTES_MAX;
+  gssize room = (gssize) (limit - self->answer->len);
+
+  if (size > 0)
+    g_byte_array_append (self->answer, piece, (guint) MIN (size, room));
+  if (size > 0 && size <= room)
+    return TRUE;
+  /* This does not wait for the rest of a body, and frees the connection for the next request. */
+  g_input_stream_close (stream, self->cancellable, NULL);
+  disconnect_task (task);
+  if (size < 0)
+    {
+      refine_error (self, error);
+      g_task_return_error (task, g_error_copy (error));
+    }
+  else if (size > room && is_success)
+    g_task_return_new_error (task, G_IO_ERROR, G_IO_ERROR_MESSAGE_TOO_LARGE, "too large");
+  else
+    g_task_return_pointer (task, g_byte_array_free_to_bytes (g_steal_pointer (&self->answer)),
+                           (GDestroyNotify) g_bytes_unref);
+  return FALSE;
+}
+
 static void read_piece (GTask *task, GInputStream *stream);
 
 static void
@@ -317,33 +347,12 @@ on_piece (GObject *source, GAsyncResult *result, gpointer user_data)
 {
   GInputStream *stream = G_INPUT_STREAM (source);
   g_autoptr (GTask) task = user_data;
-  Exchange *self = g_task_get_task_data (task);
   g_autoptr (GError) error = NULL;
   g_autoptr (GBytes) piece = g_input_stream_read_bytes_finish (stream, result, &error);
-  gboolean is_success = SOUP_STATUS_IS_SUCCESSFUL (soup_message_get_status (self->message));
-  gsize room = (is_success ? ANSWER_BYTES_MAX : ERROR_PAGE_BYTES_MAX) - self->answer->len;
-  gsize size = piece != NULL ? g_bytes_get_size (piece) : 0;
+  gssize size = piece != NULL ? (gssize) g_bytes_get_size (piece) : -1;
 
-  if (size > 0)
-    g_byte_array_append (self->answer, g_bytes_get_data (piece, NULL), (guint) MIN (size, room));
-  if (size > 0 && size <= room)
-    {
-      read_piece (task, stream);
-      return;
-    }
-  /* This does not wait for the rest of a body, and frees the connection for the next request. */
-  g_input_stream_close (stream, self->cancellable, NULL);
-  disconnect_task (task);
-  if (piece == NULL)
-    {
-      refine_error (self, error);
-      g_task_return_error (task, g_steal_pointer (&error));
-    }
-  else if (size > room && is_success)
-    g_task_return_new_error (task, G_IO_ERROR, G_IO_ERROR_MESSAGE_TOO_LARGE, "too large");
-  else
-    g_task_return_pointer (task, g_byte_array_free_to_bytes (g_steal_pointer (&self->answer)),
-                           (GDestroyNotify) g_bytes_unref);
+  if (add_piece (task, stream, size > 0 ? g_bytes_get_data (piece, NULL) : NULL, size, error))
+    read_piece (task, stream);
 }
 
 static void
@@ -353,6 +362,31 @@ read_piece (GTask *task, GInputStream *stream)
 
   g_input_stream_read_bytes_async (stream, PIECE_BYTES, G_PRIORITY_DEFAULT, self->cancellable,
                                    on_piece, g_object_ref (task));
+}
+
+/* A short body arrives with its header. Reading it and its end asynchronously would cost two tasks
+ * and two iterations of the main context. */
+static void
+read_body (GTask *task, GInputStream *stream)
+{
+  Exchange *self = g_task_get_task_data (task);
+  gboolean can_poll = G_IS_POLLABLE_INPUT_STREAM (stream) &&
+                      g_pollable_input_stream_can_poll (G_POLLABLE_INPUT_STREAM (stream));
+  char piece[4096];
+
+  self->answer = g_byte_array_new ();
+  while (can_poll && self->answer->len < PIECE_BYTES)
+    {
+      g_autoptr (GError) error = NULL;
+      gssize size =
+        g_pollable_stream_read (stream, piece, sizeof piece, FALSE, self->cancellable, &error);
+
+      if (g_error_matches (error, G_IO_ERROR, G_IO_ERROR_WOULD_BLOCK))
+        break;
+      if (!add_piece (task, stream, piece, size, error))
+        return;
+    }
+  read_piece (task, stream);
 }
 
 static void
@@ -366,8 +400,7 @@ on_sent (GObject *source, GAsyncResult *result, gpointer user_data)
 
   if (stream != NULL && !self->is_stream)
     {
-      self->answer = g_byte_array_new ();
-      read_piece (task, stream);
+      read_body (task, stream);
       return;
     }
   disconnect_task (task);
