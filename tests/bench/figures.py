@@ -7,7 +7,6 @@ less than two hours.
 import dataclasses
 
 import node_jobs
-import python_jobs
 from contenders import REDIS_KINDS
 from rows import redis_names
 
@@ -74,13 +73,6 @@ ANSWERS = [
             ("From Python, written to the disk per event", "event_written_bytes"),
         )
     ),
-    *(
-        Figure(work, "answers", number, [REDIS_KINDS], ours="node")
-        for work, number in (
-            ("From Node.js on one bus without joining, CPU time per token", "token_cpu_us"),
-            ("The same, median delay", "p50_us"),
-        )
-    ),
 ]
 SUBSCRIBERS = [
     Figure(
@@ -96,12 +88,6 @@ SUBSCRIBERS = [
         "deliveries_per_s",
         ["nchan", "raw-each"],
         headline="SSE to 1000 subscribers, one event at a time",
-    ),
-    Figure(
-        "The same with 16 events in flight",
-        "sse-1000-100-w16",
-        "deliveries_per_s",
-        ["nchan", "raw-batch"],
     ),
     Figure(
         "Memory per idle SSE subscriber",
@@ -158,6 +144,13 @@ CALLS = [
     Figure("The same with `await publish()`", "cost-await", "cpu_us", ["redis-py"]),
     Figure("A durable `publish()` in C", "cost-durable", "cpu_us", [REDIS_KINDS]),
     Figure("A durable burst of `publish_async()`", "cost-durable-burst", "cpu_us", [REDIS_KINDS]),
+    Figure(
+        "The same burst through a `HeadwayPublisher`",
+        "cost-durable-burst",
+        "cpu_us",
+        [REDIS_KINDS],
+        ours="publisher",
+    ),
 ]
 DURABLE = [
     *(
@@ -190,26 +183,6 @@ JOBS = [
         ["celery"],
         headline="Celery tasks",
     ),
-    Figure("Celery, median time of `delay().get()`", "celery-get", "p50_us", ["celery"]),
-    Figure(
-        "A worker of the Python package, one job at a time",
-        "python-jobs-1",
-        "jobs_per_s",
-        [python_jobs.CELERY],
-    ),
-    Figure(
-        "A worker of the Node.js package, one job at a time",
-        "node-jobs-1",
-        "jobs_per_s",
-        [node_jobs.PEERS],
-        headline="A Node.js worker, one job at a time",
-    ),
-    Figure(
-        "From a publish to its job function in Node.js, median; only Headway waits for the disk",
-        "node-jobs-delay",
-        "p50_us",
-        [node_jobs.PEERS],
-    ),
     Figure(
         "A Python worker on libheadway, over HTTP",
         "library-jobs-http",
@@ -218,13 +191,33 @@ JOBS = [
         ours="library",
     ),
     Figure("4 workers in C, one job at a time", "jobs-1", "jobs_per_s", [REDIS_KINDS, "jetstream"]),
-    Figure("The same in batches of 64", "jobs-64", "jobs_per_s", [REDIS_KINDS, "jetstream"]),
     Figure(
         "`headway run --each`, 2000 jobs of `true`, two at a time",
         "run-batch",
         "jobs_per_s",
         ["parallel", "xargs"],
     ),
+]
+BULLMQ: list[Peer] = [node_jobs.SYNCED_PEERS, node_jobs.PEERS]
+NODE_JOBS = [
+    *(
+        Figure(work, f"node-{row}", "jobs_per_s", BULLMQ, headline=headline)
+        for work, row, headline in (
+            ("Jobs added by 1 caller", "add-1", ""),
+            ("Jobs added by 8 callers", "add-8", ""),
+            ("Jobs added by 64 callers", "add-64", ""),
+            ("Jobs added in bulk, 50 in each call", "add-bulk", ""),
+            (
+                "A worker of the Node.js package, one job at a time",
+                "jobs-1",
+                "A Node.js worker, one job at a time",
+            ),
+            ("The same at a concurrency of 10", "jobs-10", ""),
+            ("The same at a concurrency of 100", "jobs-100", ""),
+            ("Jobs of 5 ms at a concurrency of 10", "jobs-slow", ""),
+        )
+    ),
+    Figure("From a publish to its job function, median", "node-jobs-delay", "p50_us", BULLMQ),
 ]
 CLUSTERS = [
     *(
@@ -241,17 +234,11 @@ CLUSTERS = [
             ("The same, 99th percentile", "p99_ms"),
         )
     ),
-    Figure(
-        "Jobs of 4 Node.js workers, through the leader",
-        "cluster-jobs",
-        "jobs_per_s",
-        ["pg-boss", "graphile-worker"],
-        ours="leader",
-    ),
 ]
 SECTIONS = {
     "Streamed answers": ANSWERS,
     "Jobs": JOBS,
+    "Jobs in Node.js": NODE_JOBS,
     "Subscribers": SUBSCRIBERS,
     "CPU time of a publish": CALLS,
     "Durable buses": DURABLE,

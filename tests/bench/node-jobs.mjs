@@ -1,18 +1,20 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 // node-jobs.mjs PEER ADDRESS MEASUREMENT CONCURRENCY COUNT [WORKERS]
 //
-// Workers whose handler does nothing, each with its own client. CONCURRENCY is the number of jobs
-// that one of them fetches at once; with 1, it has the defaults of its library. PEER is `bullmq`,
-// `pg-boss`, `graphile-worker`, or the path of the installed headway-client. Prints the numbers as
-// JSON.
+// Workers, each with its own client, whose handler does nothing unless MEASUREMENT is `slow`.
+// CONCURRENCY is the number of jobs that one of them fetches at once; with 1, it has the defaults of
+// its library. For `add` and `bulk`, it is the number of callers. PEER is `bullmq`, `pg-boss`,
+// `graphile-worker`, or the path of the installed headway-client. Prints the numbers as JSON.
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 
 const [peer, address, measurement] = process.argv.slice(2);
 const [concurrency, count, workers = 1] = process.argv.slice(5).map(Number);
 const DATA = 'x'.repeat(100);
 const CHUNK = 1000;
+const BULK_JOBS = 50;
+const SLOW_JOB_MS = 5;
 /** These jobs are not timed, so that the JIT compiler has done its work. */
 const WARM = Math.ceil(count / 4);
 const QUIET = 'quiet';
@@ -116,7 +118,7 @@ function timeUntil(event, cause) {
 }
 
 /** Drains a backlog. The time ends when the server has all acknowledgments. */
-async function rate(queue) {
+async function rate(queue, jobMs = 0) {
   await fill(queue, WARM + count);
   let started = 0;
   let begin;
@@ -124,11 +126,36 @@ async function rate(queue) {
     workOnAll(async () => {
       if (++started === WARM) begin = performance.now();
       if (started === WARM + count) resolve();
+      if (jobMs > 0) await sleep(jobMs);
     }),
   );
   while (!(await queue.isDone(WARM + count))) await sleep(1);
   return { jobs_per_s: (1000 * count) / (performance.now() - begin) };
 }
+
+const slow = (queue) => rate(queue, SLOW_JOB_MS);
+
+/** Adds jobs to a queue without workers. Each caller awaits one call at a time. */
+async function add(queue, size = 1) {
+  async function addAll(total) {
+    let added = 0;
+    const begin = performance.now();
+    const call = async () => {
+      while (added < total) {
+        added += size;
+        // Each call comes from a callback of its own, as with the requests of a web server.
+        if (concurrency > 1) await setImmediate();
+        await (size === 1 ? queue.publish() : queue.publishMany(size));
+      }
+    };
+    await Promise.all(Array.from({ length: concurrency }, call));
+    return { jobs_per_s: (1000 * added) / (performance.now() - begin) };
+  }
+  await addAll(WARM);
+  return addAll(count);
+}
+
+const bulk = (queue) => add(queue, BULK_JOBS);
 
 /** Publishes one job at a time to an idle worker in the same process. */
 async function delay(queue) {
@@ -180,5 +207,6 @@ async function hold(queue) {
 const connect = { bullmq, 'pg-boss': pgBoss, 'graphile-worker': graphileWorker }[peer] ?? headway;
 const queues = [];
 while (queues.length < workers) queues.push(await connect());
-console.log(JSON.stringify(await { rate, delay, quiet, killed, hold }[measurement](queues[0])));
+const measurements = { rate, slow, add, bulk, delay, quiet, killed, hold };
+console.log(JSON.stringify(await measurements[measurement](queues[0])));
 process.exit(0);

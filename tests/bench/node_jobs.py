@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The worker of the npm package beside BullMQ's, for rows.py.
+"""The npm package beside BullMQ, for rows.py.
 
-Both use loopback TCP, and each worker shares both cores with its server. headwayd commits a job to
-disk before it confirms the publish. Redis syncs once a second, so a crash of the machine can lose
-jobs that it has confirmed.
+Both use loopback TCP, and each client shares both cores with its server. headwayd commits a job to
+disk before it confirms the publish, and so does the Redis of SYNCED_PEERS. That of PEERS syncs once
+a second, so a crash of the machine can lose jobs that it has confirmed.
 """
 import functools
 import json
@@ -20,6 +20,18 @@ sys.path.append(os.path.join(os.path.dirname(HERE), "packages"))
 import node_package  # noqa: E402
 
 TIMEOUT = 240
+# The jobs a second for which a first run is sized, by measurement and concurrency. They are about
+# those of the slowest contender, because a run that ends too early is repeated with more jobs.
+EXPECTED_RATES = {
+    "add": {1: 1000, 8: 4000, 64: 9000},
+    "bulk": {1: 10_000},
+    "rate": {1: 1000, 10: 4000, 100: 8000},
+    "slow": {10: 1200},
+}
+
+
+class SyncedRedisStreams(RedisStreams):
+    config = RedisStreams.config.replace("appendfsync everysec", "appendfsync always")
 
 
 def run(peer, address, *arguments, timeout, **variables):
@@ -58,27 +70,31 @@ def headway(*arguments):
         )
 
 
-def bullmq(kind, *arguments):
+def bullmq(server_type, kind, *arguments):
     if not os.path.exists(f"{HERE}/node_modules/bullmq"):
         raise Missing("BullMQ is not installed")
-    with RedisStreams(kind) as server:
+    with server_type(kind) as server:
         return run("bullmq", str(server.port), *arguments, timeout=TIMEOUT)
 
 
+PEERS = tuple(f"bullmq-{kind}" for kind in REDIS_KINDS)
+SYNCED_PEERS = tuple(f"{name}-synced" for name in PEERS)
 SYSTEMS = {
     "headway": headway,
-    **{f"bullmq-{kind}": functools.partial(bullmq, kind) for kind in REDIS_KINDS},
+    **{
+        name: functools.partial(bullmq, server_type, kind)
+        for names, server_type in ((SYNCED_PEERS, SyncedRedisStreams), (PEERS, RedisStreams))
+        for name, kind in zip(names, REDIS_KINDS)
+    },
 }
-PEERS = tuple(SYSTEMS)[1:]
 
 
-def rate(scale, system, concurrency):
-    expected = 5000 if concurrency == 1 else 10_000 if system in PEERS else 45_000
+def rate(scale, system, measurement, concurrency):
     return drain_long_enough(
         scale,
-        ("node", system, concurrency),
-        expected,
-        lambda count: SYSTEMS[system]("rate", concurrency, count),
+        ("node", system, measurement, concurrency),
+        EXPECTED_RATES[measurement][concurrency],
+        lambda count: SYSTEMS[system](measurement, concurrency, count),
     )
 
 

@@ -228,7 +228,8 @@ def call_rows():
     yield row('await', '`await publish()` of the Python package', 1.5, run(DefaultHeadway, 'package-asyncio', 'library', **paced),
               {'redis-py': run(LocalRedis, 'redis-py-asyncio', 'redis', **paced)})
     yield row('durable', 'a durable `publish()`', 2.3, run(on_disk, 'library', **paced), synced('xadd', **paced))
-    yield row('durable-burst', 'a durable burst of `publish_async()`', 4.5, run(on_disk, 'async'), synced('xadd-pipelined'))
+    yield row('durable-burst', 'a durable burst of `publish_async()`', 4.5, run(on_disk, 'async'), synced('xadd-pipelined'),
+              {'publisher': run(on_disk, 'publisher')})
     yield row('subscribers', 'single events to 100 subscribers', 1.3, run(DefaultHeadway, 'library', 'library', **many),
               {'sd-bus': run(Broker, 'sd-bus', 'sd-bus', **many)},
               {'start-signals': run(DefaultHeadway, 'library', 'start-signals', **many),
@@ -527,13 +528,21 @@ def engine_rows():
 
 
 def node_rows():
-    for concurrency in (1, 32):
-        yield Row(f'node-jobs-{concurrency}', f'a Node.js worker that does nothing, jobs of 100 B at a concurrency of {concurrency}',
-                  {name: lambda scale, name=name, n=concurrency: node_jobs.rate(scale, name, n)
-                   for name in node_jobs.SYSTEMS}, ('jobs_per_s',),
-                  [Goal(f'Jobs of a Node.js worker at a concurrency of {concurrency} vs. BullMQ',
-                        ratio('jobs_per_s', 'headway', node_jobs.PEERS),
-                        '>= 1.3' if concurrency == 1 else '>= 1')])
+    def row(name, title, measurement, concurrency, synced=None, unsynced=None):
+        """@synced, @unsynced: the least ratio to each kind of BullMQ."""
+        kinds = (('that syncs', node_jobs.SYNCED_PEERS, synced), ('that does not sync', node_jobs.PEERS, unsynced))
+        return Row(f'node-{name}', f'Node.js, jobs of 100 B: {title}',
+                   {system: functools.partial(node_jobs.rate, system=system, measurement=measurement, concurrency=concurrency)
+                    for system in node_jobs.SYSTEMS}, ('jobs_per_s',),
+                   [Goal(f'Node.js, {title}, vs. BullMQ {kind}', ratio('jobs_per_s', 'headway', peers), f'>= {least}')
+                    for kind, peers, least in kinds if least])
+
+    for callers, least in (1, 1.5), (8, 2), (64, 2.5):
+        yield row(f'add-{callers}', f'adding with {publishers(callers)}', 'add', callers, synced=least)
+    yield row('add-bulk', 'adding 50 in each call', 'bulk', 1, synced=1)
+    for concurrency, least in (1, 1.5), (10, 1), (100, 1):
+        yield row(f'jobs-{concurrency}', f'a worker at a concurrency of {concurrency}', 'rate', concurrency, unsynced=least)
+    yield row('jobs-slow', 'jobs of 5 ms at a concurrency of 10', 'slow', 10, synced=1)
     yield Row('node-jobs-delay', 'from a publish in Node.js to the start of its handler',
               {name: lambda scale, name=name: node_jobs.delay(scale, name) for name in node_jobs.SYSTEMS}, ('p50_us', 'p99_us'))
 

@@ -22,6 +22,7 @@ import answers  # noqa: E402
 import answers_capacity  # noqa: E402
 import bench  # noqa: E402
 import figures  # noqa: E402
+import node_jobs  # noqa: E402
 import page  # noqa: E402
 import report  # noqa: E402
 import rows  # noqa: E402
@@ -180,6 +181,17 @@ def the_peer_of_the_answers_joins_and_has_a_history(_build: str) -> list[str]:
             return same([int(replies.readline()[1:]) for _ in streams], [102, 100, 102])
 
 
+def only_the_synced_bullmq_syncs_each_job(_build: str) -> list[str]:
+    def ask_server(_peer: str, port: str, *_arguments: object, **_options: object) -> str:
+        with socket.create_connection(('127.0.0.1', int(port))) as link, link.makefile('r') as replies:
+            link.sendall(b'CONFIG GET appendfsync\r\n')
+            return [replies.readline().strip() for _ in range(5)][-1]
+
+    index = rows.REDIS_KINDS.index(default_redis())
+    with mock.patch.object(node_jobs, 'run', ask_server):
+        return same([node_jobs.SYSTEMS[names[index]]() for names in (node_jobs.SYNCED_PEERS, node_jobs.PEERS)], ['always', 'everysec'])
+
+
 def a_full_bus_drops_events_only_during_the_run(build: str) -> list[str]:
     with mock.patch.dict(os.environ, variables_of(build)), answers.headway_site(['answer.0'], 3) as site:
         def has_dropped() -> bool:
@@ -250,7 +262,7 @@ def the_page(_build):
     text, readme = published(invented_results())
     lines = page.read_tables(text)
     seven, eight = '7.0 jobs/s (7.0 to 7.0)', '8.0 jobs/s (8.0 to 8.0)'
-    quote = '| A Node.js worker, one job at a time | 7.0 jobs/s | BullMQ 1.2 on Valkey 1.2: 8.0 jobs/s |'
+    quote = '| A Node.js worker, one job at a time | 7.0 jobs/s | BullMQ 1.2 on Valkey 1.2 that syncs: 8.0 jobs/s; BullMQ 1.2 on Valkey 1.2: 8.0 jobs/s |'
     return (same(lines['4 workers in C, one job at a time'][1:],
                  [seven, f'Valkey 1.2: {eight}; NATS JetStream 1.2: {seven}', '0.88 (0.88 to 0.88); 1.0 (1.0 to 1.0)']) +
             # The best peer has the highest rate, but the lowest time or size.
@@ -379,7 +391,7 @@ def main(build):
               late_tokens_fail_a_probe, a_full_bus_drops_events_only_during_the_run, real_rows]
     # Only scripts/bench.sh installs the peers, so as in real_rows, the other checks do without them.
     if newest_redis_programs() and os.path.exists(f'{HERE}/node_modules/ioredis'):
-        checks.append(the_peer_of_the_answers_joins_and_has_a_history)
+        checks += [the_peer_of_the_answers_joins_and_has_a_history, only_the_synced_bullmq_syncs_each_job]
     for check in checks:
         name = check.__name__.replace('_', '-')
         try:

@@ -37,6 +37,8 @@ LABELS = {
     "graphile-worker": "Graphile Worker {graphile-worker}",
     "bullmq-redis": "BullMQ {bullmq} on Redis {redis}",
     "bullmq-valkey": "BullMQ {bullmq} on Valkey {valkey}",
+    "bullmq-redis-synced": "BullMQ {bullmq} on Redis {redis} that syncs",
+    "bullmq-valkey-synced": "BullMQ {bullmq} on Valkey {valkey} that syncs",
     "celery": "Celery {celery} on {broker}",
     "celery-light": "Celery {celery} on {broker}",
     "plain": "plain loop in Python {Python}",
