@@ -58,7 +58,7 @@ def main(bindir, launcher, metainfo, icon):
     news = tap.read(os.path.dirname(__file__), "../../NEWS.md")
     out.check(
         "the AppStream file has the releases of NEWS.md",
-        differs(releases, re.findall(r"(?m)^## ([\d.]+)$", news)),
+        differs(releases, re.findall(r"(?m)^(?:##|\|) (\d[\d.]+)(?:$| \|)", news)),
     )
     return out.finish()
 

@@ -166,7 +166,7 @@ def unlisted_limits(root):
 
 def old_releases(root, texts):
     """Code blocks and measured figures have other numbers, so they are left out."""
-    old = re.findall(r'(?m)^## (\d+\.\d+)', tap.read(root, 'NEWS.md'))[1:]
+    old = re.findall(r'(?m)^(?:##|\|) (\d+\.\d+)', tap.read(root, 'NEWS.md'))[1:]
     manual = [(path, re.sub(r'(?s)```.*?```|<!-- bench:.*?<!-- end -->', lambda match: blank(match[0]), text)) for path, text in texts
               if re.fullmatch(r'(README|SECURITY|docs/.*|src/clients/\w+/README)\.(md|rst)', path) and path != UPGRADING]
     for _, where, match in found(manual, RELEASE):
