@@ -9,9 +9,10 @@
 #include "engine/groups/finished.h"
 #include "engine/groups/job.h"
 
-/* Drives two groups with random steps, and checks the four guarantees of docs/jobs.md after each.
- * The model knows only what publishers and workers can know. Meanwhile commits fail, and a greedy
- * user stores all that it can, which must stay within the limits of memory and store. */
+/* Drives two groups with random steps, and checks the guarantees for jobs in docs/guarantees.md
+ * after each. The model knows only what publishers and workers can know. Meanwhile commits fail,
+ * and a greedy user stores all that it can, which must stay within the limits of memory and
+ * store. */
 
 #define N_STEPS      3000
 #define N_GROUPS     2

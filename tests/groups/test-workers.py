@@ -38,6 +38,8 @@ for job in Headway.Worker(client=Headway.Client(), bus='jobs', group='g', lease_
 
 @needs("module:gi")
 class GroupsCase(Case):
+    asked_bus = "jobs"
+
     def start_daemon(self):
         self.settings = NO_RATES
         super().start_daemon()
@@ -45,7 +47,7 @@ class GroupsCase(Case):
     def ask(self, method, path, body=None):
         connection = UnixConnection(self.unix_url.removeprefix("unix:"))
         try:
-            return ask(connection, method, "/bus/jobs" + path, body)
+            return ask(connection, method, f"/bus/{self.asked_bus}{path}", body)
         finally:
             connection.close()
 
@@ -293,7 +295,8 @@ class ExamplesTest(GroupsCase):
         with open(f"{self.folder}/resize.sh", "w", encoding="utf-8") as file:
             file.write("#!/bin/sh\ncat >> seen\ntest -e tried || { touch tried; exit 65; }\n")
         os.chmod(file.name, 0o755)
-        create, work, publish = self.block("sh", "headway create jobs").splitlines()
+        self.asked_bus = "uploads"
+        create, work, publish = self.block("sh", "headway create uploads").splitlines()
         self.assertEqual(self.shell(create).wait(), 0)
         self.shell(work)
         self.assertEqual(self.shell(publish, stdout=subprocess.DEVNULL).wait(), 0)
@@ -328,8 +331,8 @@ class ExamplesTest(GroupsCase):
             self.assertEqual(file.read(), "text")
 
     def test_pausing_and_limiting(self):
-        self.assertEqual(self.shell(self.block("sh", "headway group create photos")).wait(), 0)
-        (group,) = json.loads(self.run_headway("group", "list", "photos", "--json")[0])
+        self.assertEqual(self.shell(self.block("sh", "headway group create uploads")).wait(), 0)
+        (group,) = json.loads(self.run_headway("group", "list", "uploads", "--json")[0])
         self.assertEqual((group["maxRunning"], group["rate"], group["paused"]), (2, "5/s", False))
 
     def test_the_groups_of_an_application(self):

@@ -147,7 +147,7 @@ class SessionTest(container.Case):
             ).groups()
         script = "#!/bin/sh\necho start $HEADWAY_ID | tee -a trace; until [ -e go ]; do sleep 0.1; done; echo end $HEADWAY_ID >> trace\n"
         self.user(
-            f"printf %s {shlex.quote(script)} > resize.sh; chmod +x resize.sh; {install}; seq 2 | headway pub jobs t --lines"
+            f"printf %s {shlex.quote(script)} > resize.sh; chmod +x resize.sh; {install}; seq 2 | headway pub uploads t --lines"
         )
         self.wait_for("test -s /home/alice/trace")
         self.log_out()
@@ -159,17 +159,17 @@ class SessionTest(container.Case):
         self.wait_for("grep 'end 2' /home/alice/trace")
         self.user(uninstall)
         self.assertEqual(
-            (self.user("cat trace"), self.counts("jobs")),
+            (self.user("cat trace"), self.counts("uploads")),
             ("start 1\nend 1\nstart 2\nend 2\n", {"done": 2}),
         )
 
     def test_6_a_conflict_with_the_group_installs_nothing(self):
         self.assertIn(
             "GroupExists",
-            self.user("! headway work jobs thumbnails --ordered --install -- true 2>&1"),
+            self.user("! headway work uploads thumbnails --ordered --install -- true 2>&1"),
         )
         self.assertIn(
-            "is not installed", self.user("! headway work jobs thumbnails --uninstall 2>&1")
+            "is not installed", self.user("! headway work uploads thumbnails --uninstall 2>&1")
         )
 
     def test_6_a_unit_that_could_not_be_enabled_can_be_removed(self):
