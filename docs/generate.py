@@ -17,7 +17,13 @@ TIMES = (("days", 86_400_000), ("minutes", 60_000), ("s", 1000), ("ms", 1))
 # These maxima are only the limits of a type.
 UNLIMITED = 2**31 - 1, 2**32 - 1, 2**53 - 1
 
+MEMBER_HEAD = ["member", "type", "meaning"]
+# Types that repeat the members of a type of options.
+OPTIONS_OF = {"Bus": "BusOptions", "Group": "GroupOptions", "JoinOptions": "GroupOptions"}
+
 Node = dict[str, Any]
+# From a description to the first route that has it.
+Homes = dict[tuple[str, ...], str]
 
 
 def read(path: str) -> str:
@@ -90,7 +96,30 @@ def member_rows(schema: Node, prefix: str = "") -> Iterator[list[str]]:
 
 
 def members(schema: Node) -> str:
-    return table(["member", "type", "meaning"], list(member_rows(schema)))
+    return table(MEMBER_HEAD, list(member_rows(schema)))
+
+
+def same_as(kind: str, labels: list[str], title: str) -> str:
+    """The sentence that replaces the rows which the section `title` already has."""
+    if not labels:
+        return ""
+    noun = f"this {kind}" if len(labels) == 1 else f"these {kind}s"
+    return f"See {link(title)} for {noun}: {', '.join(labels)}."
+
+
+def type_members(name: str) -> Iterator[str]:
+    """A member that adds nothing to the description of the option of its name is only named."""
+    schemas = API["components"]["schemas"]
+    options = OPTIONS_OF.get(name, "")
+    meanings = {row[0]: row[2] for row in member_rows(schemas.get(options, {}))}
+    own, shared = [], []
+    for row in member_rows(schemas[name]):
+        if row[0] in meanings and row[2] in ("", meanings[row[0]]):
+            shared.append(row[0])
+        else:
+            own.append(row)
+    yield table(MEMBER_HEAD, own)
+    yield same_as("member", shared, options)
 
 
 def describe_message(title: str, message: Node) -> Iterator[str]:
@@ -102,16 +131,30 @@ def describe_message(title: str, message: Node) -> Iterator[str]:
         yield members(schema)
 
 
-def describe_operation(operation: Node) -> Iterator[str]:
-    yield operation.get("description", "")
-    rows = []
+def describe_parameters(route: str, operation: Node, homes: Homes) -> Iterator[str]:
+    """A parameter is described at the first route that has it, which `homes` records."""
+    own = []
+    shared: dict[str, list[str]] = {}
     for parameter in map(resolve, operation.get("parameters", [])):
         name = parameter["name"]
-        if parameter["in"] != "path":
-            label = f"`{name}=`" if parameter["in"] == "query" else f"header `{name}`"
-            label += " (required)" if parameter.get("required") else ""
-            rows.append([label, describe_type(parameter["schema"]), parameter["description"]])
-    yield table(["parameter", "type", "meaning"], rows)
+        if parameter["in"] == "path":
+            continue
+        label = f"`{name}=`" if parameter["in"] == "query" else f"header `{name}`"
+        label += " (required)" if parameter.get("required") else ""
+        row = [label, describe_type(parameter["schema"]), parameter["description"]]
+        if (home := homes.setdefault(tuple(row), route)) == route:
+            own.append(row)
+        else:
+            shared.setdefault(home, []).append(label)
+    yield table(["parameter", "type", "meaning"], own)
+    for home, labels in shared.items():
+        yield same_as("parameter", labels, home)
+
+
+def describe_operation(route: str, operation: Node, homes: Homes) -> Iterator[str]:
+    yield f"{operation['summary']}."
+    yield operation.get("description", "")
+    yield from describe_parameters(route, operation, homes)
     if body := operation.get("requestBody"):
         yield from describe_message("Request" if body["required"] else "Optional request", body)
     for status, response in operation["responses"].items():
@@ -120,7 +163,8 @@ def describe_operation(operation: Node) -> Iterator[str]:
 
 
 def http_reference() -> Iterator[str]:
-    described: dict[tuple[str, ...], str] = {}
+    described: Homes = {}
+    parameters: Homes = {}
     for tag in API["tags"]:
         routes = {
             f"{method.upper()} {path}": operation
@@ -131,10 +175,12 @@ def http_reference() -> Iterator[str]:
         }
         yield from (f"## {tag['name']}", tag.get("description", ""))
         for route, operation in routes.items():
-            blocks = (f"{operation['summary']}.", *describe_operation(operation))
-            first = described.setdefault(blocks, route)
+            first = described.setdefault(tuple(describe_operation(route, operation, {})), route)
             yield f"### `{route}`"
-            yield from blocks if first == route else [f"The same as {link(first)}."]
+            if first == route:
+                yield from describe_operation(route, operation, parameters)
+            else:
+                yield f"The same as {link(first)}."
             if operation.get("security") == []:
                 yield "It needs no token."
             elif {"ticket": []} in operation.get("security", []):
@@ -142,7 +188,7 @@ def http_reference() -> Iterator[str]:
     yield "## Types"
     for name, schema in sorted(API["components"]["schemas"].items()):
         if has_section(name):
-            yield from (f"### `{name}`", schema.get("description", ""), members(schema))
+            yield from (f"### `{name}`", schema.get("description", ""), *type_members(name))
 
 
 def metrics() -> Iterator[str]:
