@@ -61,7 +61,7 @@ struct _HwLeader
   GHashTable *targets; /* owned: name of a bus that gets reports → Target (owned) */
   GArray *waiters;     /* owned: Waiter; both structs are in leader.c */
   guint n_committing;  /* so many of the first `waiters` wait for the commit in progress */
-  guint64 hold_id;     /* the database may delete the rows before this id; 0: any row */
+  guint64 kept_id;     /* the database keeps the rows from this id on; see HoldState */
   HwLogCache cache;
   HwBundler bundler;
   HwCommitHistory history;
