@@ -18,7 +18,7 @@
 #include "dbus/watches.h"
 #include "engine/event/topic.h"
 #include "engine/guards.h"
-#include "engine/requests.h"
+#include "engine/requests-bus.h"
 
 #include <string.h>
 

@@ -47,24 +47,8 @@ void hw_engine_release_jobs (HwEngine *self,
                              const GArray *jobs,
                              HwInstant now);
 
-/* Like hw_engine_close(), but lets the groups of the bus send their waiting reports first. @done is
- * called exactly once, maybe before this returns. */
-void hw_engine_request_close (HwEngine *self,
-                              const HwCaller *caller,
-                              HwBus *bus,
-                              HwInstant now,
-                              HwStoreDone done,
-                              gpointer user_data);
-
-/* Like hw_engine_set_storage(), but asks the leader of a cluster bus first whether the change could
- * drop jobs. */
-void hw_engine_request_change (HwEngine *self,
-                               const HwCaller *caller,
-                               HwBus *bus,
-                               const HwBusOptions *options,
-                               HwInstant now,
-                               HwStoreDone done,
-                               gpointer user_data);
+/* Whether @group has reports to send, and the store of its bus works. */
+gboolean hw_bus_has_waiting_reports (const HwBus *self, const HwGroup *group, HwInstant now);
 
 /* Ends a long poll without a reply, and releases the jobs that were collected for it. Returns:
  * FALSE if no long poll is waiting. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
+#include "engine/requests-bus.h"
 #include "engine/requests.h"
 
 /* An engine with one bus, a clock that the test moves, and a simulated disk that outlives the
