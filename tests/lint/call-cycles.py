@@ -16,7 +16,6 @@ KNOWN = [
     "engine/bus-groups.c engine/bus.c",
     "engine/handlers/dispatcher.c engine/handlers/pending.c",
     "engine/reading/catch-up.c engine/reading/fair.c engine/reading/subscription.c engine/reading/value-reset.c",
-    "http/connection.c http/dialect.c http/request.c",
     "store/cleanup.c store/commits.c",
 ]
 
