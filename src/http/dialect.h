@@ -16,7 +16,7 @@ G_BEGIN_DECLS
  * @unpacks: the body of a publish may be compressed
  * @max_queued: of a reader that does not say; 0: it has no queue (decision 70)
  * @formats: of a stream with chunks, and without
- * @offers_data: a stream takes the parameters `format`, `event` and `idLast`
+ * @offers_data: a stream takes the parameters `format` and `event`
  * @waits: a stream may begin before its bus is made (decision 91)
  * @tells_position: a stream of new events begins with its position (decision 89), and a truncated
  *   replay with a `position` that says so

@@ -160,13 +160,6 @@ class Options(GuardCase):
         for more in ("t.*",), ("--", "true"):
             self.assertIn("--remove takes no", self.refuse("--remove=guard", *more))
 
-    def test_required_has_no_effect(self):
-        self.stop(self.guard("--required --on-error=continue"))
-        self.assertEqual(self.handlers(), [])
-        for option in "--required", "":
-            self.stop(self.guard(f"{BRIEF} {option}"))
-            self.assert_gone()
-
 
 class Restarts(GuardCase):
     def test_publishes_wait_for_the_guard_after_a_crash_and_a_restart(self):

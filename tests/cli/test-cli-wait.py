@@ -76,11 +76,10 @@ class Wait(Case):
             drain,
             ("wait", "q"),
             ("wait", "q", "--group=g"),
-            ("wait", "q", "--strict"),
         ):
             self.assertIn("1 job has failed", self.run_headway(*command, status=1)[1])
         self.run_headway("work", "q", "other", "--until-empty", "--", "true")
-        for options in ["1"], ["1", "--strict"], ["--group=other"]:
+        for options in ["1"], ["--group=other"]:
             self.assertEqual(self.run_headway("wait", "q", *options)[1], "")
         self.run_headway("group", "discard", "q", "g")
         for command in drain, ("wait", "q"):

@@ -269,7 +269,7 @@ class Checks07:
         self.assertEqual((status, answer["reason"]), (503, "handler_gone"))
         self.assertEqual(self.publish_to("guarded", "other")[0], 200)
         command = [os.environ["HEADWAY"], "handle", "guarded", "order.*", "--name=amounts"]
-        command += ["--phase=pre", "--on-error=deny", "--required", "--", "true"]
+        command += ["--phase=pre", "--on-error=deny", "--", "true"]
         env = {**os.environ, "DBUS_SESSION_BUS_ADDRESS": self.message_bus.address}
         self.addCleanup(self.enterContext(subprocess.Popen(command, env=env)).kill)
         wait_until(lambda: self.publish_to("guarded", "order.new")[0] == 200, "the guard")

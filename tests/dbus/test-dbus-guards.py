@@ -36,13 +36,12 @@ class VerdictTest(GuardCase):
         self.assert_states()
         self.assertEqual(self.publish("t.deny"), 2)
 
-    def test_the_options_of_earlier_releases_have_no_effect(self):
-        guard = self.guard(name="g", required=False, exempt="connection", timeout_ms=MINUTE)
+    def test_a_guard_is_asked_about_the_publishes_of_its_own_connection(self):
+        guard = self.guard(name="g", timeout_ms=MINUTE)
         self.start_publish("t.hold")
         guard.wait()
-        for independent in False, True:
-            own = start_publish(guard.client, "b", "t.deny", principal="p", independent=independent)
-            self.assert_refused("Denied", own.wait)
+        own = start_publish(guard.client, "b", "t.deny", principal="p")
+        self.assert_refused("Denied", own.wait)
         guard.client.leave()
         self.assert_states("expected")
 

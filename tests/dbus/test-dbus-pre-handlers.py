@@ -280,7 +280,6 @@ def a_frozen_interceptor_costs_its_deadline(server, name, stretch):
 def only_a_publish_that_names_its_request_skips_a_handler(server, name):
     bus = server.client().bus(name)
     other = bus.of(server.client())
-    expect('InvalidOption', Handler, bus, exempt='some', says='named')
     guard = Handler(bus, ['g.*'], by_topic, phase='pre', timeout_ms=60000)
     plain = Handler(bus, ['p.*'], by_topic, phase='pre')
     held = other.start('Publish', '(ssa{sv})', 'g.hold', '1', {})

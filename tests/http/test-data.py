@@ -135,35 +135,33 @@ class DataTest(DaemonCase):
 
         return read
 
-    def test_the_id_comes_last_in_every_kind_of_stream_whatever_id_last_says(self):
+    def test_the_id_comes_last_in_every_kind_of_stream(self):
         self.publish_at_random(20)
         self.publish("x" * 300000)
         self.ask("PUT", "/bus/b/snapshot", {"large": "y" * 300000}, 204)
         formats = "", "&format=data", "&format=data&event=n"
 
-        def open_pairs(*starts):
+        def open_streams(*starts):
             return [
-                [self.read_frames(query + last, Prefer=prefer) for last in ("", "&idLast=0")]
+                self.read_frames((start + form + mode).lstrip("&"), Prefer=prefer)
                 for start, form, (mode, prefer) in itertools.product(
                     starts, formats, (("", ""), ("&fair=1", "unchunked"))
                 )
-                for query in [(start + form + mode).lstrip("&")]
             ]
 
-        def compare(pairs):
-            for usual, with_parameter in pairs:
-                frames = usual()
+        def check(streams):
+            for read in streams:
+                frames = read()
                 self.assertGreater(sum(lines[-1].startswith(b"id: ") for lines in frames), 2)
                 for lines in frames:
                     self.assertNotIn(b"id:", [line[:3] for line in lines[:-1]])
-                self.assertEqual(with_parameter(), frames)
 
         # These end first, because a close gives a stream that is still replaying another reason.
-        compare(open_pairs("after=0&follow=0"))
-        live = open_pairs("", "after=0&snapshot=1", "values=1", "after=5@00000000")
+        check(open_streams("after=0&follow=0"))
+        live = open_streams("", "after=0&snapshot=1", "values=1", "after=5@00000000")
         self.publish(1, "two\nlines")
         self.shell("headway close b")
-        compare(live)
+        check(live)
 
     def test_htmx_gets_no_line_for_the_default_name(self):
         self.publish(1, topic="message")

@@ -50,11 +50,11 @@ class HabitsTest(DaemonCase):
         self.assertEqual(read("after=0&lastEventId=1"), [2, 3])
         self.assertEqual(read("after=1&lastEventId="), [2, 3])
         self.assertEqual(read("lastEventId=x", **{"Last-Event-ID": "2"}), [3])
-        self.assertEqual(read("datastar=%7B%22a%22%3A1%7D&datastar=%ff&idLast=0"), [1, 2, 3])
-        for query in "lastEventId=x", "lastEventId=1&lastEventId=2", "idLast=2", "idLast":
+        self.assertEqual(read("datastar=%7B%22a%22%3A1%7D&datastar=%ff"), [1, 2, 3])
+        for query in "lastEventId=x", "lastEventId=1&lastEventId=2", "idLast=1":
             error = self.ask("GET", f"/bus/b/events?{query}", status=400)["error"]
             self.assertIn(query.split("=")[0], error)
-        for query in "lastEventId=1", "datastar=1", "idLast=1":
+        for query in "lastEventId=1", "datastar=1":
             self.ask("GET", f"/bus/b/log?{query}", status=400)
 
     def test_no_error_may_be_stored(self):
