@@ -142,7 +142,7 @@ class Turns(unittest.TestCase):
         subscription = Subscription("b", {"fair": True})
         with unittest.mock.patch("headway._seen.SEEN_MAX", 3):
             subscription.feed(b"".join(self.turn(1, seq) for seq in range(10, 100)))
-            self.assertLessEqual(len(subscription.seen.ids), 6)
+            self.assertLessEqual(len(subscription.duplicates.seen.ids), 6)
             events = subscription.feed(b"".join(self.turn(1, seq) for seq in range(96, 101)))
         self.assertEqual([event.id for event in events], [96, 100])
 
