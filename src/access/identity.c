@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Each connection is inspected once. A worker thread inspects the process while its first
  * request waits, so the main loop never waits for `/proc`. A pidfd, or the start time, pins the
- * process. If it has already exited (but see decision 90), or connects to the Unix socket and
+ * process. If it has already exited (but see identity.h), or connects to the Unix socket and
  * hides a root directory that is not ours, it might be sandboxed, so its calls are refused, counted
  * and logged. */
 #include "config.h"

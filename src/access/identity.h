@@ -43,7 +43,9 @@ void hw_identity_find (const HwProcess *process,
                        gpointer user_data);
 
 /* The names of a process that ended before anybody saw it. Returns: (transfer full) (nullable):
- * NULL where it might be a sandboxed one (decision 90). */
+ * NULL where it might be a sandboxed one. The message bus knows nothing about a closed connection.
+ * So the process counts as its user only on a session instance, and only if no Flatpak has run
+ * since the login and snapd is absent. */
 HwStanding *hw_identity_of_ended (guint32 uid, gboolean is_session);
 
 /**

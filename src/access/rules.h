@@ -9,7 +9,7 @@ G_BEGIN_DECLS
  * HwRules:
  *
  * Rules say who may do what on which bus (docs/access.md). They only allow, so that their order
- * means nothing (decision 120).
+ * means nothing.
  */
 typedef struct _HwRules HwRules;
 

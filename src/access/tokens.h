@@ -111,9 +111,8 @@ char *hw_tokens_issue_page_ticket (HwTokens *self,
                                    const HwCaller *caller,
                                    gint64 lifetime_us,
                                    GError **error);
-/* Proves that headwayd knows a page ticket, and does not tell it (decision 189). @stub: the ticket
- * without its signature. Returns: (transfer full): the SHA-256 of the ticket, a blank and
- * @challenge. */
+/* Proves that headwayd knows a page ticket, and does not tell it. @stub: the ticket without its
+ * signature. Returns: (transfer full): the SHA-256 of the ticket, a blank and @challenge. */
 char *hw_tokens_prove (HwTokens *self, const char *stub, const char *challenge);
 
 G_END_DECLS

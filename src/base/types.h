@@ -27,7 +27,7 @@ typedef struct _HwTopicIndex HwTopicIndex;
 /* The largest id: 2^53 - 1, because JavaScript numbers hold no larger one exactly. */
 #define HW_ID_MAX G_GUINT64_CONSTANT (9007199254740991)
 
-/* Events that one dispatch of the main loop handles at most (decisions 20, 57). */
+/* Events that one dispatch of the main loop handles at most (decision 20). */
 #define HW_DISPATCH_EVENTS 32
 
 /* Bounds of one reply to a reader (decision 12). */
@@ -78,7 +78,7 @@ typedef enum
   HW_STORAGE_LOCAL,      /* durable, even if the cluster has a bus of that name */
 } HwStorage;
 
-/* Whether a store takes events, or why not (decision 102). */
+/* Whether a store takes events, or why not. */
 typedef enum
 {
   HW_STORE_OK,

@@ -6,7 +6,10 @@
 G_BEGIN_DECLS
 
 /* The envelopes of a row travel and rest as one frame of Zstandard, unless they are very short or
- * very long (decision 118). Only the main loop may call these functions. */
+ * very long. Only the main loop may call these functions.
+ *
+ * All machines share one database server, which sends every byte to its standby and to each
+ * machine. The price is that SQL cannot search the envelopes. */
 
 /* Appends @lines to @stored, as the database keeps them. Returns: the number of bytes appended. */
 gsize hw_lines_compress (const GString *lines, GString *stored);

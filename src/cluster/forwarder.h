@@ -10,7 +10,11 @@ G_BEGIN_DECLS
  *
  * Sends the requests of this machine's callers to the leaders of their buses, and passes the
  * replies back. Each request in progress is a *call*. A call is sent again only if it has come back
- * unserved (decision 212). HwCoordinator embeds this struct.
+ * unserved. HwCoordinator embeds this struct.
+ *
+ * Requests travel through an unlogged table, so machines need neither addresses nor secrets of each
+ * other. They carry the owner and the permitted topics of the caller, because each machine has its
+ * own access rules.
  *
  * A request that cancels or retries a selection of jobs must not affect jobs that were added after
  * it arrived. So the forwarder first asks the database for a *mark*, which consists of the last

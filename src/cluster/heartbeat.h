@@ -13,6 +13,9 @@ G_BEGIN_DECLS
  * heartbeat has a connection of its own, because the main connection may be blocked on a bus that a
  * frozen machine has locked (decision 210). The answers also bring the clock of the database and
  * the sizes of the inboxes. HwCoordinator embeds this struct.
+ *
+ * Cluster buses use the clock of the database, so that all machines agree on what is due. Local
+ * buses keep the wall clock, because they have to work without the database.
  */
 typedef struct
 {

@@ -35,8 +35,8 @@ typedef enum
  * term that is over.
  *
  * Whenever the state in memory may differ from that in the database, the leader discards it and
- * claims a new term (decision 211). It also copies the records of a bus that moves into the
- * cluster. Every member has an HwLeader, even while another machine leads. It is reference-counted.
+ * claims a new term. It also copies the records of a bus that moves into the cluster. Every member
+ * has an HwLeader, even while another machine leads. It is reference-counted.
  */
 struct _HwLeader
 {

@@ -12,6 +12,10 @@ G_BEGIN_DECLS
  * Asks the database about buses that clients have asked for and this machine does not have, and
  * holds the requests that wait for the answer. A query that was sent before a name was added may
  * miss that bus, so only a later query decides about it. HwCluster embeds this struct.
+ *
+ * Without a lookup, a job that is sent on a new machine would go to a local bus that no worker
+ * reads. If the database is away, the bus becomes local with a warning, because failing would make
+ * every new local bus depend on PostgreSQL. Any reader can cause a lookup, so it only reads.
  */
 typedef struct
 {
@@ -41,7 +45,7 @@ gboolean hw_lookups_is_pending (const HwLookups *self);
 
 /* Returns: when to call hw_lookups_ask(); G_MAXINT64 if there is nothing to ask. */
 gint64 hw_lookups_get_due_us (const HwLookups *self);
-/* Returns: (transfer full): a query that only reads (decision 237). */
+/* Returns: (transfer full): a query that only reads. */
 HwQuery *hw_lookups_ask (HwLookups *self);
 /* Joins the buses that @result has. @members: by name. */
 void hw_lookups_take_answer (HwLookups *self,

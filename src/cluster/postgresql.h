@@ -11,8 +11,9 @@ G_DECLARE_FINAL_TYPE (HwCluster, hw_cluster, HW, CLUSTER, GObject)
 /**
  * HwCluster:
  *
- * The HwStore of buses whose log is in PostgreSQL (decision 112). The cluster stands in front of
- * the local store, and passes all other buses on to that. The daemon owns it.
+ * The HwStore of buses whose log is in PostgreSQL. The cluster stands in front of the local store,
+ * and passes all other buses on to that. The local store records which buses this machine has
+ * joined, so headwayd can start without PostgreSQL. The daemon owns the cluster.
  */
 
 HwCluster *hw_cluster_new (HwStore *local);

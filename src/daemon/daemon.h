@@ -32,8 +32,9 @@ int hw_daemon_run (HwDaemon *self);
 /* Reads the settings again, and says in the log what came of it. */
 void hw_daemon_reload (HwDaemon *self);
 
-/* Gives up the name, refuses new work, drains readers, and ends hw_daemon_run() (decision 8).
- * Idempotent. */
+/* Gives up the name, refuses new work, drains readers, and ends hw_daemon_run(). Idempotent. The
+ * name goes first, so that the message bus holds later calls for the next instance while this one
+ * answers those that it has received. */
 void hw_daemon_stop (HwDaemon *self);
 
 G_END_DECLS

@@ -10,8 +10,12 @@ G_BEGIN_DECLS
  *
  * The D-Bus object path of a subscription or handler ends in its number. This object makes the
  * numbers continue across a restart, so that a path that a client has kept never refers to a new
- * object (decision 230). It reserves numbers ahead of their use by writing an upper bound to a file
- * in the runtime directory. After a crash, the next headwayd continues above that bound.
+ * object. It reserves numbers ahead of their use by writing an upper bound to a file in the runtime
+ * directory. After a crash, the next headwayd continues above that bound.
+ *
+ * The numbers have 32 bits, which is too few for a time. The file need not outlive a reboot,
+ * because no connection does, and in the state directory a full disk could keep clients from
+ * subscribing.
  *
  * The daemon owns this object. It must free it before it unlocks the state directory, because the
  * next headwayd reads the file as soon as it has that lock.

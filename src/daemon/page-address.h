@@ -6,7 +6,8 @@
 G_BEGIN_DECLS
 
 /* A browser needs TCP. Where no setting gives an address on loopback, headwayd takes a free port. A
- * file in the runtime directory keeps that port over restarts (decision 188). */
+ * file in the runtime directory keeps that port over restarts. A page is bound to its origin, and
+ * could not follow headwayd to another port. */
 
 /* Returns: (transfer none) (nullable): such as "http://127.0.0.1:8787"; NULL with UNAVAILABLE or
  * NOT_SUPPORTED. */

@@ -6,7 +6,7 @@
 G_BEGIN_DECLS
 
 /* As root, headwayd becomes the owner of its state directory. Otherwise it would leave files there
- * that the service, which runs as that user, cannot read (decision 137). */
+ * that the service, which runs as that user, cannot read. */
 gboolean hw_user_become_owner (const HwDaemonOptions *options, GError **error);
 /* The same for a check: it changes only the effective ids, and creates nothing. */
 gboolean hw_user_act_as_owner (const HwDaemonOptions *options, GError **error);

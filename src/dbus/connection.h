@@ -20,7 +20,10 @@ typedef void (*HwDBusAnswerFunc) (GVariant *reply,
  *
  * The connection of headwayd to the message bus. A GDBusConnection parses every message in the
  * order of arrival, and more slowly than a sender writes. So GDBus only connects, authenticates and
- * converts messages, and this type reads and writes the socket (decision 240).
+ * converts messages, and this type reads and writes the socket.
+ *
+ * A GDBusConnection behind a socket pair would need all this code too, and sd-bus would still need
+ * the queues of backlog.h. A second connection would help neither gdbus nor Qt.
  *
  * The main loop writes what has been sent before it sleeps. Input is handled only within
  * hw_dbus_connection_receive(). Signals:

@@ -523,8 +523,8 @@ hw_dbus_object_describe (HwDBusObject *self, GVariant *properties)
   return g_variant_new_array (NULL, &entry, 1);
 }
 
-/* Every user hears of new objects on the system bus, so only the name is told there (decision 121).
- * Returns: (transfer floating): an `a{sa{sv}}`. */
+/* Every user hears of new objects on the system bus, so only the name is told there. Returns:
+ * (transfer floating): an `a{sa{sv}}`. */
 static GVariant *
 describe_in_public (HwDBusObject *self)
 {

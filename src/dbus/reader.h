@@ -8,7 +8,7 @@ G_BEGIN_DECLS
 
 /* Receive(), Drain() and Fetch() wait for events in the same way, which this file knows. */
 
-/* A call waits no longer: gdbus and busctl give up at 25 s (decision 21). */
+/* A call waits no longer: gdbus and busctl give up at 25 s. */
 #define HW_DBUS_WAIT_MAX_MS 20000
 
 typedef struct _HwDBusReceive HwDBusReceive;
@@ -20,8 +20,8 @@ typedef void (*HwDBusReceiveDone) (HwDBusReceive *self, gboolean is_closed, gpoi
 /**
  * HwDBusReceive:
  *
- * A HwDBusReceive is a call of Receive() or Drain() (decisions 12, 20, 21). The call takes the
- * events that wait. If there are none, the call waits for the first, and collects until the present
+ * A HwDBusReceive is a call of Receive() or Drain() (decisions 12, 20). The call takes the events
+ * that wait. If there are none, the call waits for the first, and collects until the present
  * dispatch ends. The owner keeps the call until HwDBusReceiveDone, which comes exactly once.
  *
  * @call: (transfer full)
@@ -52,8 +52,9 @@ typedef struct _HwDBusFetch HwDBusFetch;
 /**
  * HwDBusFetch:
  *
- * A HwDBusFetch is a call of Fetch() (decision 21). The call makes a subscription that nobody
- * counts or lists, and receives from it once.
+ * A HwDBusFetch is a call of Fetch(). The call makes a subscription that nobody counts or lists,
+ * and receives from it once. A lasting subscription would be of no use to `gdbus call`, whose
+ * connection ends after each call.
  *
  * hw_dbus_fetch_start() answers @call, (transfer full), now or later. While the call is pending it
  * stands in @pending, which outlives it.

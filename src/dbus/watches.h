@@ -8,10 +8,10 @@ G_BEGIN_DECLS
 /**
  * HwDBusWatches:
  *
- * Sends PropertiesChanged to the connections that have read an object and may still read it
- * (decision 223). Once a second, it compares each watched object with its last snapshot, so it
- * finds a change whatever has caused it. The service owns it, and frees it after all peers have
- * left.
+ * Sends PropertiesChanged to the connections that have read an object and may still read it,
+ * because a broadcast would show the properties to every user. Once a second, it compares each
+ * watched object with its last snapshot, so it finds a change whatever has caused it. The service
+ * owns it, and frees it after all peers have left.
  */
 HwDBusWatches *hw_dbus_watches_new (HwDBusDoor *door);
 void hw_dbus_watches_free (HwDBusWatches *self);

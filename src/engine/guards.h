@@ -1,7 +1,12 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* Keeps each guard until it is removed, through a restart and through the close of its bus
- * (decision 226). Each name of a guard on a bus has one record, which describes the latest
- * registration with that name. The records are local to this machine. */
+/* Keeps each guard until it is removed, through a restart and through the close of its bus. Each
+ * name of a guard on a bus has one record, which describes the latest registration with that name.
+ * The records are local to this machine.
+ *
+ * Service managers stop programs with signals, and languages close objects when an exception
+ * passes, so neither can mean that the bus should be open. A guard needs a name, because one that
+ * is derived from its command or folder would change with a deployment, and leave a predecessor
+ * that holds up all publishes. */
 #pragma once
 
 #include "engine/core.h"

@@ -18,8 +18,9 @@ gboolean hw_engine_wait_for_lookup (HwEngine *self, const char *name, const HwLo
  * waited for a lookup. @epoch: (nullable): of the position that the request resumes from.
  *
  * Returns: FALSE with UNAVAILABLE if the position may belong to a cluster bus that this machine has
- * not joined (decision 236), or if the reader @subscribes with a position from before a cluster bus
- * that is being closed (decision 238). */
+ * not joined, or if the reader @subscribes with a position from before a cluster bus that is being
+ * closed (decision 238). In the first case, comparing the position with an empty bus would report a
+ * false gap, and take back the values of the reader. */
 gboolean hw_engine_admit_reader (HwEngine *self,
                                  const HwCaller *caller,
                                  const char *name,

@@ -58,7 +58,8 @@ typedef void (*HwBusReady) (HwBus *bus, const GError *error, gpointer user_data)
  * new one waits for its end. Errors: INVALID_NAME, BUS_EXISTS, QUOTA_EXCEEDED (max-buses),
  * UNAVAILABLE. A second caller for a name that is being created waits for the same answer, and gets
  * BUS_EXISTS. NOT_AUTHORIZED without the right to manage the bus; INVALID_OPTION for options above
- * the settings without the right to manage all buses (decision 125).
+ * the settings without the right to manage all buses. That right is needed because all buses share
+ * the memory.
  */
 void hw_engine_create (HwEngine *self,
                        const HwCaller *caller,

@@ -8,7 +8,8 @@ G_BEGIN_DECLS
 /* By HwVerb, ended by NULL. */
 extern const char *const hw_verb_names[];
 
-/* Actions that a caller needs a right for. */
+/* Actions that a caller needs a right for. The right is checked before the bus is looked up, so
+ * that a refusal does not reveal whether the bus exists. */
 typedef enum
 {
   HW_RIGHT_USE,       /* know that the bus exists: any right is enough */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* This file decides who floods and who is slow, so that `headway top` and the live page agree
- * (decision 186). */
+/* This file decides who floods and who is slow, so that `headway top` and the live page agree. A
+ * loss counts as soon as the event is gone, even if the subscriber hangs and has not been told. */
 #include "config.h"
 
 #include "engine/stats.h"

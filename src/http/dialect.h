@@ -18,8 +18,9 @@ G_BEGIN_DECLS
  * @formats: of a stream with chunks, and without
  * @offers_data: a stream takes the parameters `format` and `event`
  * @waits: a stream may begin before its bus is made (decision 91)
- * @tells_position: a stream of new events begins with its position (decision 89), and a truncated
- *   replay with a `position` that says so
+ * @tells_position: a stream of new events begins with its position, or a browser that reconnects
+ *   before its first event would miss events. A truncated replay begins with a `position` that
+ *   says so
  * @names_encoding: a stream has `Content-Encoding: identity` if the client accepts encodings
  * @names_charset: a stream for a client that is no browser has a charset in its type
  * @forbids_storing_errors: an error has `Cache-Control: no-store`

@@ -23,7 +23,8 @@
 #define IDENTIFIED_STRANGERS 4
 
 /* The room that a connection takes. Until it has an account it is a stranger, who has to make way
- * for the next one (decision 157). */
+ * for the next one. Anyone can connect over TCP and send nothing, so refusing new connections at
+ * the limit would lock out legitimate clients. */
 typedef struct
 {
   GList link; /* in `strangers` until the connection has an account */

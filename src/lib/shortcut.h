@@ -12,6 +12,9 @@ G_BEGIN_DECLS
  * publish is one line of JSON, which headwayd answers with one line. Only the first attempt of a
  * call goes this way; call.c judges its outcome and makes any further attempt as a D-Bus call. All
  * functions but the first two need the caller to be in the pump.
+ *
+ * headwayd ends a socket at a refusal or when it is idle, because the client may not be running its
+ * context. It announces that end, so no line is left in doubt.
  */
 typedef struct _HwShortcut HwShortcut;
 

@@ -8,10 +8,11 @@
 #include "lib/topic.h"
 
 /* Input, timers and drawing come first, so that no flood freezes the window. */
+/* GTK never draws while a flood keeps a source of the default priority ready. */
 #define PRIORITY G_PRIORITY_DEFAULT_IDLE
 
 /* GTK lays out all changed rows in one go. So within STEP_US the list notifies only STEP_TOPICS, or
- * one in STEP_SHARE of the changed topics if that is more (decision 175). */
+ * one in STEP_SHARE of the changed topics if that is more. */
 #define STEP_US     (32 * 1000)
 #define STEP_TOPICS 16
 #define STEP_SHARE  16

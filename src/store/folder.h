@@ -11,9 +11,13 @@ G_BEGIN_DECLS
  * The state directory. Two small files beside the database tell whether it knows all ids in use:
  *
  * - `lock` keeps other instances out, and holds the serial number of the last transaction. A
- *   database with a lower number is damaged, missing, or a restored backup (decision 111).
+ *   database with a lower number is damaged, missing, or a restored backup.
  * - `current` exists while no bus in memory has used an id above its mark. Even a full disk can
- *   delete this file (decision 93).
+ *   delete this file.
+ *
+ * If a file shows that the stored ids may be too low, ids restart above the time in microseconds.
+ * So a full disk does not stop the buses in memory. The serial number is needed because SQLite
+ * silently drops a damaged end of its write-ahead log.
  *
  * A file backup restores all three files together. So `lock` also holds a stamp made of its own
  * inode number and the change time of `current`, which no copy can reproduce. Each start and stop

@@ -128,7 +128,7 @@ hw_reads_begin (HwReads *self)
   self->current = g_queue_peek_head (&bus->waiting);
   dequeue (self, self->current);
   g_hash_table_steal (self->by_id, GUINT_TO_POINTER (self->current->id));
-  /* A publish waits for the read under way (decision 119). */
+  /* A publish waits for the read under way. */
   if (hw_reads_has_any (self) && self->current->failed_us == 0)
     self->current->max_bytes /= 2;
   return TRUE;

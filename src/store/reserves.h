@@ -15,6 +15,10 @@ G_BEGIN_DECLS
  * The records include the id at which the history started when they were written, and are valid
  * only for that start. Older versions of headwayd ignore the records. As soon as such a version
  * deletes an event, the start moves, and so the records are recognized as stale.
+ *
+ * The store reads the rows that it trims, and the main loop offers their events to the reserve. The
+ * ring shows who is flooding, so no start has to scan the history. But the ring is empty after a
+ * start, so a flooder can then fill its share of the reserve once.
  */
 typedef struct
 {

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""`headway open` and the routes of the live page, without a browser (decisions 187, 188)."""
+"""`headway open` and the routes of the live page, without a browser (decision 187)."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""One reader that is much slower than the publishers: what it gets, what it is told, what it costs (decision 82).
+"""One reader that is much slower than the publishers: what it gets, what it is told, what it costs.
 
 Environment: HEADWAYD: the program. HEADWAY_LONG: 200 MB to 64 readers instead of 24 MB to 8.
 """

@@ -272,7 +272,7 @@ test_end (void)
   g_assert_true (hw_subscription_is_finished (second));
 }
 
-/* decision 22: behind a replay, judged only behind H. */
+/* Behind a replay, only the events that came after subscribing count toward the limits. */
 static void
 test_replay_then_window (void)
 {

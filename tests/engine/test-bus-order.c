@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-/* Order and observers (decision 57). */
+/* Order and observers. */
 
 static void
 test_observer_sees_every_handle (void)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* `post` handlers of managers and of readers with different accounts (decision 224). */
+/* `post` handlers of managers and of readers with different accounts. */
 #include "config.h"
 
 #include "fixture-dispatch.h"

@@ -3,7 +3,7 @@
 
 #include "fixture-table.h"
 
-/* All buses by name: running, closing, expiring, stopping (decisions 2, 3, 4, 8). */
+/* All buses by name: running, closing, expiring, stopping (decisions 2, 3, 4). */
 
 /* --- Running -------------------------------------------------------------------------------- */
 

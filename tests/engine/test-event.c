@@ -273,7 +273,7 @@ test_names (Fixture *f, gconstpointer data)
   f->publication.topic = NULL;
   f->publication.type = "a..b"; /* a type, but no topic */
   refuse (f, G_MAXUINT64, HW_ERROR_INVALID_TOPIC);
-  f->publication.type = "headway.a"; /* a reserved prefix (decision 11) */
+  f->publication.type = "headway.a"; /* a reserved prefix */
   refuse (f, G_MAXUINT64, HW_ERROR_INVALID_TYPE);
   f->publication.type = "session_closed";
   refuse (f, G_MAXUINT64, HW_ERROR_INVALID_TYPE);

@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-/* A replay by itself, without a subscription: how Fetch reads (decisions 21, 22). */
+/* A replay by itself, without a subscription: how Fetch reads. */
 
 typedef struct
 {

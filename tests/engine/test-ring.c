@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-/* The ring of a log: which events it keeps, and that it finds them by id (decision 56). */
+/* The ring of a log: which events it keeps, and that it finds them by id. */
 
 typedef struct
 {

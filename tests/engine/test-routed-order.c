@@ -4,8 +4,8 @@
 #include "fixture-route.h"
 #include "scale.h"
 
-/* Publishers interleaved on the one thread that owns the engine (decision 57), and the ids that
- * a reader may resume from (decision 32). */
+/* Publishers interleaved on the one thread that owns the engine, and the ids that a reader may
+ * resume from (decision 32). */
 
 static GString *
 observed_text (void)
@@ -209,7 +209,7 @@ test_resume_id_is_held_back (void)
   assert_route_resume (&t, route, 2, "gap(budget,alice,1,5000,1..1) alice#2@4");
 }
 
-/* decision 22: replay first, then what has waited behind it. */
+/* Replay first, then what has waited behind it. */
 static void
 test_replay_before_routing (void)
 {

@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-/* The bus `headway` (decisions 185, 186). */
+/* The bus `headway` (decision 185). */
 
 typedef struct
 {

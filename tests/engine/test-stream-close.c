@@ -8,7 +8,7 @@
 #include <malloc.h>
 #include <string.h>
 
-/* How `stream` subscriptions end: limits, aborts, closing (decision 55). Nothing leaks. */
+/* How `stream` subscriptions end: limits, aborts, closing. Nothing leaks. */
 
 #define N_CYCLES (1000000 / TEST_SLOWDOWN)
 

@@ -310,7 +310,7 @@ test_slot_is_free_at_once (void)
 
 /* --- Beyond the cases ----------------------------------------------------------------------- */
 
-/* An eviction says what was lost and what came last (decision 55). */
+/* An eviction says what was lost and what came last. */
 static void
 test_last_delivered (void)
 {

@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-/* Replay and cursors (decisions 22 and 53), and that a take is bounded. */
+/* Replay and cursors (decision 53), and that a take is bounded. */
 
 /* Ring 3, pub 5: the ring holds 3, 4, 5 and the next id is 6. */
 static TestBus
@@ -216,8 +216,8 @@ on_event_subscribe_there (HwBus *bus, HwEvent *event, HwInstant now, gpointer us
     on_event_subscribe (bus, event, now, g_steal_pointer (there));
 }
 
-/* The engine has one thread (decision 57), so the only race is a subscribe at any point of a
- * publish: between dispatches of a batch, and from inside an event that is being published. */
+/* The engine has one thread, so the only race is a subscribe at any point of a publish: between
+ * dispatches of a batch, and from inside an event that is being published. */
 static void
 test_subscribe_at_any_moment (void)
 {
@@ -284,7 +284,7 @@ test_overtaken (void)
   assert_reads (&t, subscription, "resync(ring_evicted,2,6) #6..#10 rc(7,10) #11..#15 open");
 }
 
-/* decision 22: nothing is said where nothing is missing; past H the live events go on. */
+/* Nothing is said where nothing is missing; after the replay the live events go on. */
 static void
 test_overtaken_edges (void)
 {

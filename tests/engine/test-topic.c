@@ -8,7 +8,7 @@
 
 #include <string.h>
 
-/* The grammar of names, topics and patterns, and the matcher (decisions 11 and 41). */
+/* The grammar of names, topics and patterns, and the matcher (decision 41). */
 
 typedef gboolean (*Check) (const char *text, gsize length, GError **error);
 

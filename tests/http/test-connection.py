@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Connections: caps, timers, peers that leave, listeners, the stop (decisions 8, 19)."""
+"""Connections: caps, timers, peers that leave, listeners, the stop (decision 19)."""
 
 import os
 import signal

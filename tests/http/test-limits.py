@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Places for readers, heartbeats, slow and dead readers (decisions 50, 55)."""
+"""Places for readers, heartbeats, slow and dead readers (decision 50)."""
 
 import socket
 import struct

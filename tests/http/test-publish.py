@@ -449,7 +449,7 @@ def kernel_timer(server, peer):
 
 @test
 def a_line_may_stay_open_while_its_publisher_lives():
-    """Only the kernel asks for the peer (2 is its keep-alive timer); no other timer runs (decision 88)."""
+    """Only the kernel asks for the peer (2 is its keep-alive timer); no other timer runs."""
     with Server() as server:
         with server.connect() as peer:
             peer.sendall(server.head("POST", "/bus/b/events", [("Transfer-Encoding", "chunked"), ("Content-Type", NDJSON)]))

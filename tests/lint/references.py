@@ -15,7 +15,7 @@ import tap
 FOLDERS = ('data', 'docs', 'scripts', 'src', 'tests')
 DOCUMENTS = ('.md', '.rst', '.xml')
 WITH_HASHES = ('.build', '.sh', '.conf', '.txt', '.supp')
-# `decision 9`, `decisions 27 to 32 and 44`, `decisions 4, 8`.
+# `decision 9`, `decisions 27 to 32 and 44`, `decisions 4, 9`.
 DECISIONS = re.compile(r'\bdecisions? (\d+(?:(?:, | and | to |, and )\d+)*)')
 PATH = re.compile(r'(?<![\w./<>$*-])(?:data|docs|po|scripts|src|tests)/[\w.*/-]*[\w*]')
 PAGE = re.compile(r'(?<![\w/.-])[\w-]+\.md\b')

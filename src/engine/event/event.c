@@ -13,7 +13,9 @@
 
 #define TYPE_DEFAULT "message"
 
-/* The member of `_meta` that names the handler which has changed the data (decision 158). */
+/* The member of `_meta` that names the handler which has changed the data. headwayd removes it from
+ * published events, because a publisher could use it to blame a handler. Refusing it would break
+ * programs that forward events. */
 #define REWRITTEN_BY "rewrittenBy"
 #define TTL_MS       "ttlMs"
 #define TRANSIENT    "transient"

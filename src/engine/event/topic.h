@@ -20,7 +20,8 @@ gboolean hw_principal_check_named (const char *text, GError **error);
 /* For originatorClientId. Sets HW_ERROR_INVALID_OPTION. */
 gboolean hw_client_check (const char *text, gsize length, GError **error);
 
-/* TRUE for types that publishers cannot use (decision 11). */
+/* TRUE for types that publishers cannot use, so that subscribers can trust them. `open` and `error`
+ * are among them because an EventSource raises them itself. */
 gboolean hw_type_is_reserved (const char *type, gsize length);
 
 /* Readers, filters and handlers all use this matcher (decision 41). Precondition: both texts have

@@ -2,7 +2,10 @@
 /* The order of service: which queue of a group starts the next job, and which job that is. In a
  * group by principal, priorities count only within a queue, so nobody gains turns by them. In a
  * group by topic they also order the queues. There, after eight consecutive starts have overtaken a
- * less urgent job, one start ignores priorities, so that no job starves. */
+ * less urgent job, one start ignores priorities, so that no job starves.
+ *
+ * Unlike the principals of a subscription, queues do not take turns by bytes. The scarce resource
+ * here is the time of the workers, which the size of an event does not predict. */
 #pragma once
 
 #include "engine/groups/queue.h"

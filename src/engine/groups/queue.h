@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* The queues of a group, which the manual calls lanes. A waiting job is normally just an entry in a
- * backlog of its queue, which points into the log.
+ * backlog of its queue, which points into the log. So publishing costs no extra write for each
+ * group, and a large backlog needs little memory.
  *
  * The backlogs are not stored. An event that matches the group is in a backlog exactly if its id is
  * above both the ack floor and the dispatched id of its queue, and it is recorded neither as a job

@@ -1,7 +1,11 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* A receipt names one attempt at a job. A late acknowledgment counts, so the receipts of earlier
  * attempts stay valid, and a group cannot remember them all. It signs them instead. A receipt is
- * jSIGNATURE-ID-TOKEN, in hexadecimal. */
+ * jSIGNATURE-ID-TOKEN, in hexadecimal.
+ *
+ * A lease belongs to its receipt and not to a connection, so a script can take a job with one call
+ * and settle it with another. A late nack or extension does not count, because the job may by then
+ * belong to another attempt. */
 #pragma once
 
 #include "base/operations.h"

@@ -2,7 +2,8 @@
 /* Publishes reports about jobs on the bus that `report-to` names, as a transactional outbox. The
  * report of an outcome is stored in the commit that has the outcome, and published after that
  * commit. It is removed only when the other bus has it, or when it is counted as dropped. One batch
- * is in progress at a time, so the reports keep their order. */
+ * is in progress at a time, so the reports keep their order. A crash can repeat a report but not
+ * lose one, although the two buses have no common transaction. */
 #pragma once
 
 #include "engine/groups/changes.h"

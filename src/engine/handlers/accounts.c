@@ -2,7 +2,8 @@
 /* Divides the `post` handlers of an event into chains: one for all handlers whose owners may manage
  * the bus (the "managers"), and one for each other account. A `post` handler needs only the
  * permission to subscribe, so its verdicts and delays must not affect the handlers of other
- * accounts (decision 224). */
+ * accounts. The verdicts of managers hold for all, because they could deny the event before it is
+ * published anyway. */
 #include "config.h"
 
 #include "engine/handlers/private.h"

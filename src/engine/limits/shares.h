@@ -7,7 +7,9 @@
 
 G_BEGIN_DECLS
 
-/* Some things are scarce, and no account may take them all (decision 155). */
+/* Some things are scarce, and no account may take them all. With at most half for one account, a
+ * second always finds room. The last eighth keeps headwayd usable for root and its own user when
+ * two accounts have taken the rest. */
 
 /* The use of one scarce thing, as one caller sees it. */
 typedef struct

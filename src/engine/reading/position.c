@@ -6,7 +6,11 @@
 /* The default reader has no queue, but a place in the log. That place runs over raw ids, but only
  * up to the last event that was offered: an offer has passed gate and filter, so there is nothing
  * to look for behind it. `next_id` counts only while events wait: the first one that has to wait
- * sets it. So a reader that keeps up neither looks at what does not match nor lags on it. */
+ * sets it. So a reader that keeps up neither looks at what does not match nor lags on it.
+ *
+ * After a gap, the reader continues with the oldest event, although faster publishers will soon
+ * overtake it again. Skipping ahead would cause fewer gaps, but would lose events that the log
+ * still has. */
 typedef struct
 {
   HwSubscription parent_instance;

@@ -43,17 +43,20 @@ typedef HwEvent *(*HwGapFormat) (const HwReplayGap *gap, HwPrincipal *system, Hw
 /**
  * HwReplay:
  *
- * A replay is a position in a log, and copies no events (decision 22). The reader first
- * gets a gap if ids are missing. Then come the events up to @until that pass the filter. A
- * further gap stands wherever the log has dropped events since. `replay_complete` comes last.
- * For a reader that accepts holes, one gap for all holes follows the reserved events between them.
+ * A replay is a position in a log, and copies no events. The reader first gets a gap if ids are
+ * missing. Then come the events up to @until that pass the filter. A further gap stands wherever
+ * the log has dropped events since. `replay_complete` comes last. For a reader that accepts holes,
+ * one gap for all holes follows the reserved events between them.
+ *
+ * The replayed events take no extra room, so only the events after @until count toward the limits
+ * of a subscription.
  */
 typedef struct
 {
   const HwLog *log;     /* borrowed */
   HwLogReader *reader;  /* borrowed */
   guint64 next_id;      /* the id to look at next */
-  guint64 until;        /* last id to replay; H of decision 22 */
+  guint64 until;        /* last id to replay */
   guint64 last_sent_id; /* for lastDeliveredId: the cursor at first */
   guint64 count;        /* events sent */
   guint64 last_replayed_id;

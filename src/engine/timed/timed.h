@@ -12,7 +12,9 @@ G_BEGIN_DECLS
  * or NOT_SUPPORTED. Precondition: hw_batch_is_timed(). */
 gboolean hw_timed_check (const HwBus *bus, const HwBatch *batch, HwInstant now, GError **error);
 /* The `is_wanted` callback of a batch that restores a transient value. The batch is skipped as a
- * duplicate if its topic has a value that is not transient, or is about to get one. */
+ * duplicate if its topic has a value that is not transient, or is about to get one. A publisher
+ * does not learn that another has replaced its value, so it would otherwise overwrite the newer one
+ * and later remove it. The batch is not refused, because that would end a stream of lines. */
 gboolean hw_timed_is_restore_wanted (HwBatch *batch, HwLog *log);
 /* Whether the bus has scheduled events, even if only refused ones. */
 gboolean hw_timed_has_events (const HwBus *bus);

@@ -57,7 +57,7 @@ typedef enum
 /* In the order of HwReplayGapCause. */
 #define HW_N_RESYNCS 4
 
-/* Why a stream ended (decision 55). */
+/* Why a stream ended. */
 typedef enum
 {
   HW_STREAM_CLOSE_WRITER_IDLE_TIMEOUT,
