@@ -86,6 +86,7 @@ typedef struct
 static void
 on_signal (int number)
 {
+  /* NOLINTNEXTLINE(*-signal-handler,cert-*): it calls only async-signal-safe functions */
   if (hw_cli_signal_is_repeat (number))
     return;
   if (stop_signal != 0)
@@ -95,6 +96,7 @@ on_signal (int number)
     }
   stop_signal = number;
   sem_post (&stop_signal_arrived);
+  /* NOLINTNEXTLINE(*-signal-handler,cert-*): it only writes to an eventfd */
   g_main_context_wakeup (NULL);
 }
 
