@@ -39,7 +39,7 @@ class Manual(Case):
         self.assertEqual((done.returncode, done.stderr), (0, ""))
         self.assertIn('\n{"seconds": 812}\n', done.stdout)
         self.assertEqual(self.run_headway("get", "copy", "--data")[0], "on\n")
-        self.assertIn('"done":10', self.run_headway("group", "list", "jobs", "--json")[0])
+        self.assertIn('"done":10', self.run_headway("group", "list", "numbers", "--json")[0])
         with open(f"{self.folder}/demo.ndjson", encoding="utf-8") as file:
             self.assertIn('"it works"', file.read())
 

@@ -928,6 +928,7 @@ run_model (guint combination, gboolean is_queue, void (*large_step) (Model *self
                                  .when_full = is_queue ? HW_WHEN_FULL_REFUSE : HW_WHEN_FULL_DROP });
   self->m.memory_max_bytes = MEMORY_MAX;
   self->m.has_one_clock = TRUE;
+  open_other_bus (self);
   test_group (&self->m, "g", options);
   restart (self, FALSE);
   change_limits (self);

@@ -641,12 +641,19 @@ count_marks (Model *self)
   return n;
 }
 
+static void
+assert_closed (const GError *error, gpointer user_data)
+{
+  g_assert_no_error (error);
+}
+
 /* @seen_statuses: (inout): gets a bit for each status that a listing has shown. Returns: the
  * digest. */
 static guint
 run_model (HwBusOptions options, guint32 seed, guint *seen_statuses)
 {
   Model model = { .random = g_rand_new_with_seed (seed) };
+  HwBus *reports;
 
   g_test_message ("seed %u", seed);
   g_random_set_seed (seed);
@@ -662,9 +669,12 @@ run_model (HwBusOptions options, guint32 seed, guint *seen_statuses)
     model.m.memory_max_bytes = SMALL_MEMORY_BYTES;
   test_restart (&model.m, TEST_STOP, 0);
   test_group (&model.m, group_names[0], "{'attempts': <@u 3>, 'retry-ms': <@u 50>}");
+  reports = test_add_bus (&model.m, "missing");
   test_group (&model.m, group_names[1],
               "{'report-to': <'missing'>, "
               "'attempts': <@u 3>, 'retry-ms': <@u 50>, 'ordered': <true>, 'topics': <['a']>}");
+  hw_engine_request_close (model.m.engine, &model.m.caller, reports, model.m.now, assert_closed,
+                           NULL);
   test_settle (&model.m);
   for (guint i = 0; i < N_STEPS; i++)
     {

@@ -331,8 +331,9 @@ class ExamplesTest(GroupsCase):
             self.assertEqual(file.read(), "text")
 
     def test_pausing_and_limiting(self):
-        self.assertEqual(self.shell(self.block("sh", "headway group create uploads")).wait(), 0)
-        (group,) = json.loads(self.run_headway("group", "list", "uploads", "--json")[0])
+        block = self.block("sh", "headway group create photos thumbnails\n")
+        self.assertEqual(self.shell(block).wait(), 0)
+        (group,) = json.loads(self.run_headway("group", "list", "photos", "--json")[0])
         self.assertEqual((group["maxRunning"], group["rate"], group["paused"]), (2, "5/s", False))
 
     def test_the_groups_of_an_application(self):
