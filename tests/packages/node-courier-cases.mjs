@@ -384,18 +384,24 @@ export async function aSignalEndsOnlyItsOwnPublish(bus) {
   await Promise.all([abort(3, calls[0]), abort(4, calls[1]), once(held[1].response, 'close')]);
 }
 
-export async function aSlowBusGetsHalfOfTheConnectionsAndHoldsUpNoOther(bus) {
-  const proxy = await startProxy();
-  const held = holdAll(proxy, ({ body }) => body.includes('"slow"'));
-  const slow = Promise.all(range(5000).map((n) => proxy.client.publish(bus, 'slow', n)));
-  await until(() => held.length >= 32);
-  await Promise.all(range(300).map((n) => proxy.client.publish(`${bus}.other`, 't', n)));
-  assert.equal(await proxy.client.position(bus), '0');
-  const lines = proxy.requests.map(({ body }) => body.split('\n').length - 1);
-  assert.deepEqual([held.length, Math.max(...lines)], [32, 128]);
-  proxy.faults.length = 0;
-  for (const pass of held) pass();
-  assert.equal(new Set(await slow).size, 5000);
+export async function aSlowBusHasFewCallsUnderWayAndHoldsUpNoOther(bus) {
+  const large = 'x'.repeat(40_000);
+  for (const [data, calls, underWay] of [
+    [0, 5000, 64],
+    [large, 100, 32],
+  ]) {
+    const proxy = await startProxy();
+    const held = holdAll(proxy, ({ body }) => body.includes('"slow"'));
+    const countSent = () =>
+      proxy.requests.flatMap(({ body }) => body.match(/"slow"/g) ?? []).length;
+    const slow = Promise.all(range(calls).map(() => proxy.client.publish(bus, 'slow', data)));
+    await until(() => countSent() >= underWay);
+    await Promise.all(range(300).map((n) => proxy.client.publish(`${bus}.other`, 't', n)));
+    assert.equal(countSent(), underWay);
+    proxy.faults.length = 0;
+    for (const pass of held) pass();
+    assert.equal(new Set(await slow).size, calls);
+  }
 }
 
 // @long

@@ -311,16 +311,16 @@ class Publishes(flavors.Asyncio):
         self.call(last.cancel)
         wait_for(lambda: self.shared()[0].connection in self.proxy.ended, "the end of the request")
 
-    def test_a_slow_bus_gets_half_of_the_connections_and_holds_up_no_other(self):
+    def test_a_slow_bus_has_few_calls_under_way_and_holds_up_no_other(self):
         def list_slow():
             return [each for each in self.shared() if each.body[0]["bus"] == self.bus]
 
-        self.proxy.spoil(f'"bus":"{self.bus}"', "silence", 32)
+        self.proxy.spoil(f'"bus":"{self.bus}"', "silence")
         tasks = self.publish_all(*range(4500))
-        wait_for(lambda: len(list_slow()) >= 32, "the requests")
+        wait_for(list_slow, "the request")
         others = [self.client.publish(f"{self.bus}.other", "t") for _ in range(300)]
         self.assertEqual(sorted(self.outcomes(others)), [*range(1, 301)])
-        self.assertEqual([len(request.body) for request in list_slow()], [128] * 32)
+        self.assertEqual([len(request.body) for request in list_slow()], [64])
 
         self.client._settings.timeout = 0.01
         error = self.refusal(self.client.publish, self.bus, "t", "late")

@@ -18,6 +18,8 @@ import type { Data } from './types.js';
  */
 const REQUEST_CALLS_MAX = 128;
 const REQUEST_BYTES_MAX = 64 << 10;
+/** The time for a guard's verdict runs while a call waits in headwayd, but not while it waits here. */
+const BUS_CALLS_MAX = 64;
 
 interface Call extends Line {
   /** For the route of its bus. */
@@ -98,9 +100,9 @@ export class PublishQueue {
 
   #count(bus: string, change: number): void {
     const count = (this.#underWay.get(bus) ?? 0) + change;
-    if (count > 0) return void this.#underWay.set(bus, count);
-    this.#underWay.delete(bus);
-    this.#schedule();
+    if (count > 0) this.#underWay.set(bus, count);
+    else this.#underWay.delete(bus);
+    if (change < 0) this.#schedule();
   }
 
   #schedule(): void {
@@ -123,7 +125,9 @@ export class PublishQueue {
     let bytes = 0;
     for (const [bus, waiting] of this.#waiting) {
       if (this.#requests >= POOL_SIZE / 2 && this.#underWay.has(bus)) continue;
+      let room = BUS_CALLS_MAX - (this.#underWay.get(bus) ?? 0);
       for (const call of waiting) {
+        if (room-- <= 0) break;
         bytes += measureLine(call.batch);
         const isFull = calls.length === REQUEST_CALLS_MAX || bytes > REQUEST_BYTES_MAX;
         if (calls[0] && (isFull || isRouteAvoided || calls[0].isAlone || call.isAlone)) {

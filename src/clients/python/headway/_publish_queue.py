@@ -22,6 +22,8 @@ from ._types import Error, encode
 # headwayd charges a request its size and 1 KiB for each line. With these limits, POOL_MAX requests
 # take 12 MiB of the caller's 16 MiB for request bodies.
 REQUEST_CALLS, REQUEST_BYTES = 128, 64 << 10
+# The time for a guard's verdict runs while a call waits in headwayd, but not while it waits here.
+BUS_CALLS = 64
 LINE_BYTES = len('{"bus":"","key":"","events":}\n')
 
 
@@ -123,7 +125,7 @@ class _Queue:
     def count(self, bus: str, change: int) -> None:
         if count := self.under_way.pop(bus, 0) + change:
             self.under_way[bus] = count
-        else:
+        if change < 0:
             self._schedule()
 
     def _begin_request(self, *buses: str) -> None:
@@ -164,15 +166,17 @@ class _Queue:
             if self.n_requests >= POOL_MAX // 2 and bus in self.under_way:
                 continue
             visited.append(bus)
-            while waiting:
+            free = BUS_CALLS - self.under_way.get(bus, 0)
+            while waiting and free > 0:
                 if not (call := waiting[0]).outcome.done():
                     size = LINE_BYTES + len(bus) + len(call.key) + len(call.body)
                     room = -1 if call.is_alone else room - size
                     if calls and (room < 0 or len(calls) == REQUEST_CALLS):
                         break
                     calls.append(call)
+                    free -= 1
                 waiting.popleft()
-            if waiting:
+            if waiting and free > 0:
                 break
         for bus in visited:
             if waiting := self.waiting.pop(bus):
