@@ -5,6 +5,7 @@ silence.
 """
 import contextlib
 import pathlib
+import select
 import subprocess
 import threading
 
@@ -55,9 +56,15 @@ class StoreTest(JobsCase):
 
         self.begin(drain_window_ms=60_000)
         early = close_with_a_stalled_reader("early")
-        connection = self.enterContext(contextlib.closing(self.daemon.http()))
-        connection.request("GET", "/backup")
-        wait_until(lambda: self.ask("GET", "/backup")[0] != 200, "the backup to begin")
+        connections = {}
+        for _ in range(2):
+            connection = self.enterContext(contextlib.closing(self.daemon.http()))
+            connection.request("GET", "/backup")
+            connections[connection.sock] = connection
+        # The refusal of either request shows that the backup of the other has begun.
+        (refused,), _, _ = select.select(connections, [], [])
+        self.assertNotEqual(connections.pop(refused).getresponse().status, 200)
+        (connection,) = connections.values()
         close_with_a_stalled_reader("late")
         threading.Thread(target=early.read_to_end).start()
         self.assertEqual(connection.getresponse().status, 200)
