@@ -62,7 +62,7 @@ class StoreTest(JobsCase):
             connection.request("GET", "/backup")
             connections[connection.sock] = connection
         # The refusal of either request shows that the backup of the other has begun.
-        (refused,), _, _ = select.select(connections, [], [])
+        (refused,), _, _ = select.select(connections, [], [], connection.timeout)
         self.assertNotEqual(connections.pop(refused).getresponse().status, 200)
         (connection,) = connections.values()
         close_with_a_stalled_reader("late")

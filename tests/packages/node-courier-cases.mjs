@@ -404,6 +404,23 @@ export async function aSlowBusHasFewCallsUnderWayAndHoldsUpNoOther(bus) {
   }
 }
 
+export async function manySlowBusesShareTheCallsUnderWayAndTakeTurns(bus) {
+  const proxy = await startProxy();
+  const held = holdAll(proxy, () => true);
+  const countLines = ({ body }) => body.match(/"slow"/g)?.length ?? 0;
+  const countSent = () => proxy.requests.reduce((sum, each) => sum + countLines(each), 0);
+  let ended = 0;
+  const publish = (name) => proxy.client.publish(name, 'slow', 0).then(() => ended++);
+  const backlog = Promise.all(range(8000).map((n) => publish(`${bus}.${n % 40}`)));
+  await until(() => countSent() >= 512);
+  assert.deepEqual([countSent(), Math.max(...proxy.requests.map(countLines))], [512, 128]);
+  const late = publish(`${bus}.late`);
+  proxy.faults.length = 0;
+  for (const pass of held) pass();
+  assert.ok((await late) < 4000);
+  await backlog;
+}
+
 // @long
 export async function aHundredThousandPublishesStayWithinTheLimits(bus) {
   const sockets = [];

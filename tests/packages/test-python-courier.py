@@ -311,6 +311,28 @@ class Publishes(flavors.Asyncio):
         self.call(last.cancel)
         wait_for(lambda: self.shared()[0].connection in self.proxy.ended, "the end of the request")
 
+    def test_large_calls_of_a_slow_bus_get_half_of_the_connections(self):
+        self.proxy.spoil(f"/bus/{self.bus}/events", "silence", 64)
+        tasks = self.overlap(*(self.client.publish(self.bus, "t", "x" * 40_000) for _ in range(64)))
+        wait_for(lambda: len(self.lone()) > 32, "the requests")
+        self.assertEqual(self.outcomes([self.client.publish(f"{self.bus}.other", "t")]), [1])
+        self.assertEqual(len(self.lone()), 1 + 32 + 1)
+        self.call(lambda: [task.cancel() for task in tasks])
+        self.outcomes(tasks)
+
+    def test_many_slow_buses_share_the_calls_under_way(self):
+        def count_lines():
+            return [len(request.body) for request in self.shared()]
+
+        self.proxy.spoil("/batches", "silence", 64)
+        calls = (self.client.publish(f"{self.bus}.{n % 50}", "t") for n in range(4000))
+        tasks = self.overlap(*calls)
+        wait_for(lambda: sum(count_lines()) >= 511, "the requests")
+        self.assertLessEqual(sum(count_lines()), 512)
+        self.assertEqual(max(count_lines()), 128)
+        self.call(lambda: [task.cancel() for task in tasks])
+        self.outcomes(tasks)
+
     def test_a_slow_bus_has_few_calls_under_way_and_holds_up_no_other(self):
         def list_slow():
             return [each for each in self.shared() if each.body[0]["bus"] == self.bus]

@@ -18,8 +18,12 @@ import type { Data } from './types.js';
  */
 const REQUEST_CALLS_MAX = 128;
 const REQUEST_BYTES_MAX = 64 << 10;
-/** The time for a guard's verdict runs while a call waits in headwayd, but not while it waits here. */
-const BUS_CALLS_MAX = 64;
+/**
+ * The time for a guard's verdict runs while a call waits in headwayd, but not while it waits here.
+ * So the calls under way are limited, and a bus gets only a part of what the other buses leave.
+ */
+const UNDER_WAY_MAX = 512;
+const PARTS = 8;
 
 interface Call extends Line {
   /** For the route of its bus. */
@@ -39,6 +43,7 @@ export class PublishQueue {
   readonly #waiting = new Map<string, Set<Call>>();
   /** The number of calls of each bus that are sent and have no result. */
   readonly #underWay = new Map<string, number>();
+  #allUnderWay = 0;
   #requests = 0;
   #isScheduled = false;
 
@@ -100,6 +105,7 @@ export class PublishQueue {
 
   #count(bus: string, change: number): void {
     const count = (this.#underWay.get(bus) ?? 0) + change;
+    this.#allUnderWay += change;
     if (count > 0) this.#underWay.set(bus, count);
     else this.#underWay.delete(bus);
     if (change < 0) this.#schedule();
@@ -123,21 +129,25 @@ export class PublishQueue {
     const calls: Call[] = [];
     const isRouteAvoided = this.#courier.isRouteAvoided;
     let bytes = 0;
-    for (const [bus, waiting] of this.#waiting) {
-      if (this.#requests >= POOL_SIZE / 2 && this.#underWay.has(bus)) continue;
-      let room = BUS_CALLS_MAX - (this.#underWay.get(bus) ?? 0);
+    gathering: for (const [bus, waiting] of this.#waiting) {
+      const free = UNDER_WAY_MAX - this.#allUnderWay - calls.length;
+      if (free <= 0) break;
+      const own = this.#underWay.get(bus) ?? 0;
+      if (this.#requests >= POOL_SIZE / 2 && own > 0) continue;
+      let room = Math.ceil((free + own) / PARTS) - own;
       for (const call of waiting) {
         if (room-- <= 0) break;
         bytes += measureLine(call.batch);
         const isFull = calls.length === REQUEST_CALLS_MAX || bytes > REQUEST_BYTES_MAX;
-        if (calls[0] && (isFull || isRouteAvoided || calls[0].isAlone || call.isAlone)) {
-          this.#waiting.delete(bus);
-          this.#waiting.set(bus, waiting);
-          return calls;
-        }
+        if (calls[0] && (isFull || isRouteAvoided || calls[0].isAlone || call.isAlone))
+          break gathering;
         calls.push(call);
         this.#remove(call);
       }
+    }
+    for (const { batch } of calls) {
+      const waiting = this.#waiting.get(batch.bus);
+      if (waiting && this.#waiting.delete(batch.bus)) this.#waiting.set(batch.bus, waiting);
     }
     return calls;
   }

@@ -23,7 +23,8 @@ from ._types import Error, encode
 # take 12 MiB of the caller's 16 MiB for request bodies.
 REQUEST_CALLS, REQUEST_BYTES = 128, 64 << 10
 # The time for a guard's verdict runs while a call waits in headwayd, but not while it waits here.
-BUS_CALLS = 64
+# So the calls under way are limited, and a bus gets only a part of what the other buses leave.
+UNDER_WAY_MAX, PARTS = 512, 8
 LINE_BYTES = len('{"bus":"","key":"","events":}\n')
 
 
@@ -79,7 +80,7 @@ class _Queue:
         self.waiting: collections.OrderedDict[str, collections.deque[_Call]]
         self.waiting = collections.OrderedDict()
         self.under_way: dict[str, int] = {}  # by bus, the calls that are sent and have no result
-        self.n_requests = 0
+        self.n_under_way = self.n_requests = 0
         self.is_scheduled = False
 
     async def send(self, request: Request) -> Answer:
@@ -123,6 +124,7 @@ class _Queue:
         self._schedule()
 
     def count(self, bus: str, change: int) -> None:
+        self.n_under_way += change
         if count := self.under_way.pop(bus, 0) + change:
             self.under_way[bus] = count
         if change < 0:
@@ -161,24 +163,27 @@ class _Queue:
         """
         calls: list[_Call] = []
         room = 0 if self.courier.avoids_route(time.monotonic()) else REQUEST_BYTES
-        visited = []
+        served = []
         for bus, waiting in self.waiting.items():
-            if self.n_requests >= POOL_MAX // 2 and bus in self.under_way:
+            if (free := UNDER_WAY_MAX - self.n_under_way - len(calls)) <= 0:
+                break
+            own = self.under_way.get(bus, 0)
+            if self.n_requests >= POOL_MAX // 2 and own:
                 continue
-            visited.append(bus)
-            free = BUS_CALLS - self.under_way.get(bus, 0)
-            while waiting and free > 0:
+            end, n_waiting = len(calls) + math.ceil((free + own) / PARTS) - own, len(waiting)
+            while waiting and len(calls) < end:
                 if not (call := waiting[0]).outcome.done():
                     size = LINE_BYTES + len(bus) + len(call.key) + len(call.body)
                     room = -1 if call.is_alone else room - size
                     if calls and (room < 0 or len(calls) == REQUEST_CALLS):
                         break
                     calls.append(call)
-                    free -= 1
                 waiting.popleft()
-            if waiting and free > 0:
+            if len(waiting) < n_waiting:
+                served.append(bus)
+            if waiting and len(calls) < end:  # the request is full
                 break
-        for bus in visited:
+        for bus in served:
             if waiting := self.waiting.pop(bus):
                 self.waiting[bus] = waiting
         return calls
