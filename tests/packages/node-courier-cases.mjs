@@ -411,7 +411,7 @@ export async function manySlowBusesShareTheCallsUnderWayAndTakeTurns(bus) {
   const countSent = () => proxy.requests.reduce((sum, each) => sum + countLines(each), 0);
   let ended = 0;
   const publish = (name) => proxy.client.publish(name, 'slow', 0).then(() => ended++);
-  const backlog = Promise.all(range(8000).map((n) => publish(`${bus}.${n % 40}`)));
+  const backlog = Promise.all(range(8000).map((n) => publish(`${bus}.${n % 600}`)));
   await until(() => countSent() >= 512);
   assert.deepEqual([countSent(), Math.max(...proxy.requests.map(countLines))], [512, 128]);
   const late = publish(`${bus}.late`);

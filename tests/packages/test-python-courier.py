@@ -325,7 +325,7 @@ class Publishes(flavors.Asyncio):
             return [len(request.body) for request in self.shared()]
 
         self.proxy.spoil("/batches", "silence", 64)
-        calls = (self.client.publish(f"{self.bus}.{n % 50}", "t") for n in range(4000))
+        calls = (self.client.publish(f"{self.bus}.{n % 600}", "t") for n in range(4000))
         tasks = self.overlap(*calls)
         wait_for(lambda: sum(count_lines()) >= 511, "the requests")
         self.assertLessEqual(sum(count_lines()), 512)

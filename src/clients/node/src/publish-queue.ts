@@ -23,7 +23,7 @@ const REQUEST_BYTES_MAX = 64 << 10;
  * So the calls under way are limited, and a bus gets only a part of what the other buses leave.
  */
 const UNDER_WAY_MAX = 512;
-const PARTS = 8;
+const PARTS_MIN = 8;
 
 interface Call extends Line {
   /** For the route of its bus. */
@@ -128,13 +128,14 @@ export class PublishQueue {
   #gather(): Call[] {
     const calls: Call[] = [];
     const isRouteAvoided = this.#courier.isRouteAvoided;
+    const parts = Math.max(this.#waiting.size, PARTS_MIN);
     let bytes = 0;
     gathering: for (const [bus, waiting] of this.#waiting) {
       const free = UNDER_WAY_MAX - this.#allUnderWay - calls.length;
       if (free <= 0) break;
       const own = this.#underWay.get(bus) ?? 0;
       if (this.#requests >= POOL_SIZE / 2 && own > 0) continue;
-      let room = Math.ceil((free + own) / PARTS) - own;
+      let room = Math.ceil((free + own) / parts) - own;
       for (const call of waiting) {
         if (room-- <= 0) break;
         bytes += measureLine(call.batch);

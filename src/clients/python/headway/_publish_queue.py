@@ -24,7 +24,7 @@ from ._types import Error, encode
 REQUEST_CALLS, REQUEST_BYTES = 128, 64 << 10
 # The time for a guard's verdict runs while a call waits in headwayd, but not while it waits here.
 # So the calls under way are limited, and a bus gets only a part of what the other buses leave.
-UNDER_WAY_MAX, PARTS = 512, 8
+UNDER_WAY_MAX, PARTS_MIN = 512, 8
 LINE_BYTES = len('{"bus":"","key":"","events":}\n')
 
 
@@ -163,14 +163,14 @@ class _Queue:
         """
         calls: list[_Call] = []
         room = 0 if self.courier.avoids_route(time.monotonic()) else REQUEST_BYTES
-        served = []
+        parts, served = max(len(self.waiting), PARTS_MIN), []
         for bus, waiting in self.waiting.items():
             if (free := UNDER_WAY_MAX - self.n_under_way - len(calls)) <= 0:
                 break
             own = self.under_way.get(bus, 0)
             if self.n_requests >= POOL_MAX // 2 and own:
                 continue
-            end, n_waiting = len(calls) + math.ceil((free + own) / PARTS) - own, len(waiting)
+            end, n_waiting = len(calls) + math.ceil((free + own) / parts) - own, len(waiting)
             while waiting and len(calls) < end:
                 if not (call := waiting[0]).outcome.done():
                     size = LINE_BYTES + len(bus) + len(call.key) + len(call.body)
