@@ -200,7 +200,7 @@ class Jobs(JobCase):
         freed = json.loads(self.run_headway("purge", "b", "--json")[0])
         self.assertEqual((freed["events"], freed["results"]), (1, 1))
         self.assertNotIn("history", self.jobs("1")[0])
-        self.assertIn("missing", self.run_headway("purge", "missing", status=1)[1])
+        self.assertIn("NoSuchBus", self.run_headway("purge", "missing", status=1)[1])
 
     def test_a_refused_report_target_leaves_no_queue(self):
         refusal = self.run_headway("group", "create", "b", "g", "--report-to=r", status=1)[1]
@@ -836,10 +836,11 @@ class Commands(JobCase):
         self.assertIn("cancelled", self.run_headway("wait", "b", "1", status=1)[1])
 
     def test_newest_only_and_reports(self):
-        self.assertIn(
-            'bus "out" does not exist',
-            self.run_headway("group", "create", "b", "g", "--newest-only", "--report-to=out")[1],
-        )
+        create = "group", "create", "b", "g", "--newest-only", "--report-to=out"
+        self.assertIn('there is no bus "out"', self.run_headway(*create, status=1)[1])
+        self.run_headway("create", "out")
+        self.run_headway(*create)
+        self.run_headway("close", "out")
         self.publish(3)
         self.assertEqual(
             self.run_headway("work", "b", "g", "--newest-only", "--until-empty", "--", "cat")[0],

@@ -168,7 +168,7 @@ class Command(RunCase):
             for options in [], ["-n3"]:
                 lines = self.headway("jobs", "run", "--all", "--json", *options).splitlines()
                 self.assertEqual(
-                    [json.loads(line)["state"] for line in lines], ["unknown"] + ["done"] * new_jobs
+                    [json.loads(line)["state"] for line in lines], ["done"] * (1 + new_jobs)
                 )
             self.headway("run", "--wait", "true")
         self.headway("close", "run")

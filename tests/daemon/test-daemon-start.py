@@ -1248,6 +1248,9 @@ class FullDiskTest(Case):
                     file.write(bytes(4096))
             except OSError:
                 pass
+        # The write-ahead log has grown ahead, and has room for a few more commits.
+        for n in range(20):
+            client.create(f"spare{n}")
         events, http = [{"topic": "t", "data": 1}] * 4000, daemon.http()
         for first in range(1, 100000, 4000):
             status, answer = ask(http, "POST", "/bus/a/events", events)

@@ -103,6 +103,9 @@ check_full_disk (void (*fill) (void), void (*empty) (void))
 
   test_life_expect_warning ("*event ids cannot be stored*");
   fill ();
+  /* The write-ahead log has grown ahead, and has room for a few more commits. */
+  for (char name[] = "spare-a"; name[6] <= 't'; name[6]++)
+    test_life_create (&life, name);
   for (guint i = 0; i < 100; i++)
     test_life_publish (&life, bus, 1000);
   g_assert_cmpuint (bus->log->last_id, ==, 100000);
@@ -227,6 +230,7 @@ test_full_disk (void)
   if (g_test_trap_has_passed ())
     return;
   g_test_trap_assert_stdout ("");
+  g_test_trap_assert_stderr ("");
   g_test_skip ("no small file system can be mounted here; see the test before");
 }
 
