@@ -288,7 +288,7 @@ class UpgradeTest(SetupCase):
         self.load_fixture()
         self.assert_has_the_fixture(self.machine("a"))
         # Machines of the previous release refuse a higher version.
-        self.assertEqual(self.sql("SELECT headway.version(), * FROM headway.revision"), "6|13|12")
+        self.assertEqual(self.sql("SELECT headway.version(), * FROM headway.revision"), "6|13|13")
         functions = self.sql(FUNCTIONS)
         self.machine("b").join()
         self.assertEqual(self.sql(FUNCTIONS), functions)
