@@ -80,7 +80,7 @@ visit (Round *round, HwEngine *engine, HwBus *bus)
                      &self->reply_to);
 }
 
-/* A bus that has scheduled events has a leader, and does not rest. */
+/* A cluster bus never rests, and it has a leader if it has scheduled events. */
 void
 hw_engine_tell_token_expiries (HwEngine *self, const char *expiries, guint version)
 {
@@ -114,14 +114,18 @@ void
 hw_engine_cancel_token_events (
   HwEngine *self, const HwCaller *caller, const char *owner, HwStoreDone done, gpointer user_data)
 {
-  g_autoptr (GPtrArray) buses = hw_engine_list (self, caller);
+  g_autoptr (GPtrArray) buses = hw_engine_list_awake (self);
   Round *round = begin_round (caller, HW_OPERATION_CANCEL_SCHEDULED,
                               g_variant_new_parsed ("{'all': <true>, 'owner': <%s>}", owner));
 
   round->done = done;
   round->user_data = user_data;
   for (guint i = 0; i < buses->len; i++)
-    if (hw_log_is_in_cluster (((HwBus *) buses->pdata[i])->log))
-      visit (round, self, buses->pdata[i]);
+    {
+      HwBus *bus = buses->pdata[i];
+
+      if (hw_log_is_in_cluster (bus->log) && hw_engine_may_use (self, caller, bus->log->name))
+        visit (round, self, bus);
+    }
   g_rc_box_release_full (round, end_round);
 }
