@@ -106,14 +106,13 @@ class MoveTest(JobsCase):
     def test_a_move_gives_no_permission(self):
         a = self.machine("a")
         a.shell("headway create jobs --queue; headway create payments --storage=cluster")
-        token = {
-            "Authorization": "Bearer "
-            + a.shell("headway token create low publish,work,manage jobs").strip()
-        }
+        rights = "--allow='publish,work,manage jobs' --allow='publish payments'"
+        token = {"Authorization": "Bearer " + a.shell(f"headway token create low {rights}").strip()}
         a.call("PUT", "/groups/g", {"reportTo": "payments"}, 201, **token)
         a.call("POST", "/events", {"topic": "t", "data": 1, "delayMs": DAY_MS}, **token)
+        a.shell("headway token revoke low")
         self.assertIn('reports of group "g"', a.shell("headway set jobs --storage=cluster", 1))
-        a.shell("headway group delete jobs g; headway token revoke low")
+        a.shell("headway group delete jobs g")
         self.assertIn("was revoked", a.shell("headway set jobs --storage=cluster", 1))
         a.shell(
             "headway scheduled jobs --cancel-all --owner=token:low; headway set jobs --storage=cluster"
