@@ -35,10 +35,11 @@ LEFT_OUT = {
     "permissions are checked only once": "a_revoked_token_publishes_nothing "
     "the_permissions_of_whoever_set_the_option_apply_to_each_report",
     "they need a local bus": "values_expire_across_a_restart a_schedule_moves_with_its_bus a_cycle_is_refused ttl "
+    "a_copied_transient_value_ends_with_the_copy newest_only_and_reports "
     "groups_move_with_their_bus waiting_events_and_values_do_not_wake_the_daemon "
     "wait_fails_after_each_crash_of_a_bus_in_memory the_replaced_jobs_of_one_topic_do_not_hold_up_another",
     "they are about the bus that a command creates": "missing_bus_becomes_a_queue pattern_waits_for_the_bus every "
-    "from_now_includes_the_event_that_creates_the_bus "
+    "from_now_includes_the_event_that_creates_the_bus a_refused_report_target_leaves_no_queue "
     "group_create_and_pub_wait_make_a_queue_too a_refused_topic_is_accepted_once_it_has_a_group",
     "they read the local database": "the_bytes_leave_the_file",
     "the leader refuses such answers sooner": "unread_answers_count_against_their_caller_alone",
