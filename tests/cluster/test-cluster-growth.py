@@ -5,12 +5,17 @@ from cluster_harness import diagnose, main, wait_until
 from leader_case import MIB, JobsCase, count, work_off
 from support import IS_LONG, IS_SANITIZED, long
 
+ATTEMPTS = "+ attempts"
+
 
 @long(also_small=IS_SANITIZED)
 class GrowthTest(JobsCase):
+    def count_records(self, condition):
+        return int(self.sql(f"SELECT count(*) FROM headway.record WHERE {condition}"))
+
     def test_the_tables_do_not_grow_with_the_jobs(self):
         _, b = self.queue(keepBytes=4 * MIB)
-        rounds, sizes = 1000 if IS_LONG else 40, []
+        rounds, sizes, attempts = 1000 if IS_LONG else 40, [], []
         for number in range(rounds):
             self.sql("SELECT count(headway.publish('jobs', 't', '1')) FROM generate_series(1, 100)")
             b.post(*[{}] * 900)
@@ -25,6 +30,7 @@ class GrowthTest(JobsCase):
                         )
                     )
                 )
+                attempts.append(self.count_records(f"name LIKE '%{ATTEMPTS}%'"))
                 # Autovacuum comes once a minute, so the size would follow the speed of the machine.
                 self.sql("VACUUM")
         self.assertEqual(
@@ -33,11 +39,13 @@ class GrowthTest(JobsCase):
             ),
             "0\n0",
         )
-        self.assertLess(int(self.sql("SELECT count(*) FROM headway.record")), 10)
+        self.assertLess(self.count_records(f"name NOT LIKE '%{ATTEMPTS}%'"), 10)
         self.assertLess(int(self.sql("SELECT sum(bytes) FROM headway.commit")), 4.5 * MIB)
         if IS_LONG:
             diagnose(f"MiB of all tables, with dead tuples: {[size // MIB for size in sizes]}")
             self.assertLess(max(sizes), 1.5 * max(sizes[: len(sizes) // 2]))
+            diagnose(f"records of attempts: {attempts}")
+            self.assertLess(max(attempts), 1.5 * max(attempts[: len(attempts) // 4]))
 
 
 if __name__ == "__main__":
