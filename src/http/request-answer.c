@@ -480,7 +480,9 @@ dup_next_position (HwHttpRequest *self)
 void
 hw_http_request_answer_no_bus (HwHttpRequest *self)
 {
-  GString *json = hw_error_json_begin_text ("session_not_found", "no such bus");
+  g_autofree char *quoted = hw_text_quote (self->bus_name->str, (gssize) self->bus_name->len);
+  g_autofree char *message = g_strconcat ("no such bus: ", quoted, NULL);
+  GString *json = hw_error_json_begin_text ("session_not_found", message);
   g_autofree char *position = dup_next_position (self);
 
   g_string_append (json, ",\"sessionId\":");
