@@ -44,22 +44,33 @@ read_number (const HwField *field, const HwJson *json)
                                         : g_variant_new_uint64 (number);
 }
 
-/* Sets each element of @members to the value in @object for the field with the same index. One pass
- * does this, because a search for each field would skip over a large event again and again. */
-static void
-find_members (const HwField *fields, const HwJson *object, HwJson *members)
+/* One pass does this, because a search for each field would skip over a large event again and
+ * again. The search for a name begins behind the last match, as headwayd keeps the table's order.
+ */
+void
+hw_fields_find_members (const HwField *fields, const HwJson *object, HwJson *members)
 {
+  gsize n = 0, next = 0;
   HwJsonIter iter;
   HwJson name, value;
 
+  for (; fields[n].key != NULL; n++)
+    members[n].text = NULL;
+  if (object->type != HW_JSON_OBJECT)
+    return;
   hw_json_iter_init (&iter, object);
   while (hw_json_iter_next (&iter, &name, &value))
-    for (const HwField *at = fields; at->key != NULL; at++)
-      if (hw_json_string_equals (&name, hw_field_get_json_name (at)))
-        {
-          members[at - fields] = value;
-          break;
-        }
+    for (gsize tried = 0; tried < n; tried++)
+      {
+        gsize i = next;
+
+        next = next + 1 < n ? next + 1 : 0;
+        if (hw_json_string_equals (&name, hw_field_get_json_name (&fields[i])))
+          {
+            members[i] = value;
+            break;
+          }
+      }
 }
 
 /* @is_tuple: the values follow each other without their keys, so none may be missing. */
@@ -68,8 +79,8 @@ read_members (const HwField *fields, const HwJson *json, gboolean is_tuple, GVar
 {
   HwJson members[HW_FIELDS_MAX] = { 0 };
 
-  if (json->type == HW_JSON_OBJECT)
-    find_members (fields, json, members);
+  if ((fields->flags & HW_FIELD_WHOLE_BODY) == 0)
+    hw_fields_find_members (fields, json, members);
   for (const HwField *at = fields; at->key != NULL; at++)
     {
       const HwJson *member = (at->flags & HW_FIELD_WHOLE_BODY) != 0 ? json : &members[at - fields];

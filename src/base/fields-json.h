@@ -60,6 +60,10 @@ void hw_fields_append_json (GString *json,
 
 /* --- For clients ----------------------------------------------------------------------------- */
 
+/* Sets each element of @members to the value in @object for the field with the same index. Its
+ * `text` is NULL if there is none, or if @object is no object. */
+void hw_fields_find_members (const HwField *fields, const HwJson *object, HwJson *members);
+
 /* Converts a reply to the `a{sv}` that D-Bus has for it, but with each event as the string of its
  * envelope. headwayd may be newer, so unknown members are skipped and no range is checked. Returns:
  * (transfer floating) (nullable): NULL if @text does not fit @fields. */

@@ -47,7 +47,7 @@ typedef enum
   HW_FIELD_OPTIONAL = 1 << 2,
   /* The member is left out of JSON if it has its default. */
   HW_FIELD_OMIT_DEFAULT = 1 << 3 | HW_FIELD_OPTIONAL,
-  /* The member is always left out of JSON. */
+  /* The field exists only on D-Bus: it is left out of JSON, and is no parameter of a URL. */
   HW_FIELD_NO_JSON = 1 << 4,
   /* For the only field of a reply: its value is the whole JSON text, with no object around it. */
   HW_FIELD_WHOLE_BODY = 1 << 5,

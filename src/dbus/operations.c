@@ -4,10 +4,12 @@
 #include "dbus/operations.h"
 
 #include "base/clock.h"
+#include "base/fields-json.h"
 #include "base/names.h"
 #include "dbus/variant.h"
 #include "engine/join.h"
 #include "engine/rerun.h"
+#include "wire/frame.h"
 
 /* A call that waits for the engine's reply. In rare cases a take then also waits until its peer has
  * read enough earlier replies to make room for the jobs. */
@@ -15,6 +17,7 @@ typedef struct
 {
   HwDBusCall *call; /* owned until it is answered */
   HwOperationId operation;
+  gboolean is_json;     /* the reply is hw_json_jobs_reply */
   HwBus *bus;           /* owned; NULL for a join */
   char *bus_name;       /* owned */
   char *group;          /* owned, nullable */
@@ -63,20 +66,50 @@ event_to_variant (HwEvent *event)
 }
 
 static void
+clear_text (gpointer text)
+{
+  g_free (*(char **) text);
+}
+
+/* @jobs: (nullable): of HwJobInfo. Returns: (transfer full): the JSON text of each. */
+static GArray *
+jobs_to_json (const GArray *jobs)
+{
+  static const HwJsonFormat format = { hw_frame_append_envelope };
+  g_autoptr (GString) json = g_string_new (NULL);
+  GArray *texts = g_array_new (FALSE, FALSE, sizeof (char *));
+
+  g_array_set_clear_func (texts, clear_text);
+  for (guint i = 0; jobs != NULL && i < jobs->len; i++)
+    {
+      char *text;
+
+      hw_fields_append_json (g_string_truncate (json, 0), hw_job_fields,
+                             &g_array_index (jobs, HwJobInfo, i), &format);
+      text = g_memdup2 (json->str, json->len + 1);
+      g_array_append_val (texts, text);
+    }
+  return texts;
+}
+
+static void
 answer (Pending *self, HwReply reply)
 {
   static const HwEventFormat tuples = { HW_DBUS_EVENT, event_to_variant };
   const HwOperation *operation = &hw_operations[self->operation];
+  const HwField *fields = self->is_json ? hw_json_jobs_reply : operation->reply;
+  g_autoptr (GArray) texts = NULL;
   g_autoptr (GVariant) dict = NULL;
 
+  if (self->is_json)
+    reply.items = texts = jobs_to_json (reply.items);
   /* No method has the argument `more`; the last page has an empty `next` instead. */
   if (!reply.has_more)
     reply.next = NULL;
   if (self->operation == HW_OPERATION_PUT_GROUP)
     reply.baseline = NULL;
-  dict =
-    hw_operation_add_paths (self->operation, self->bus_name,
-                            hw_fields_to_dict (operation->reply, &reply, HW_FIELDS_ALL, &tuples));
+  dict = hw_operation_add_paths (self->operation, self->bus_name,
+                                 hw_fields_to_dict (fields, &reply, HW_FIELDS_ALL, &tuples));
   if (self->operation == HW_OPERATION_TAKE)
     hw_dbus_call_deliver (pending_free (self),
                           hw_arguments_pack (operation->out, NULL, NULL, dict));
@@ -269,7 +302,7 @@ watch_worker (HwDBusCall *call)
 /* --- Requests -------------------------------------------------------------------------------- */
 
 static void
-ask (HwDBusCall *call, HwBus *bus, const HwRequest *request, HwDBusReplyFunc func)
+ask (HwDBusCall *call, HwBus *bus, HwRequest *request, HwDBusReplyFunc func)
 {
   guint flags = hw_operations[request->operation].flags;
   gboolean is_long_poll = (flags & HW_OPERATION_LONG_POLL) != 0;
@@ -279,6 +312,7 @@ ask (HwDBusCall *call, HwBus *bus, const HwRequest *request, HwDBusReplyFunc fun
   *self = (Pending){
     .call = call,
     .operation = request->operation,
+    .is_json = request->is_json,
     .bus = bus != NULL ? g_object_ref (bus) : NULL,
     .bus_name = bus != NULL ? g_strdup (bus->log->name)
                             : hw_dbus_path_to_bus (g_dbus_message_get_path (call->message)),
@@ -287,6 +321,8 @@ ask (HwDBusCall *call, HwBus *bus, const HwRequest *request, HwDBusReplyFunc fun
     .reply_to = { on_reply, self },
     .waiter = { .go = on_room, .expire = on_late },
   };
+  /* The leader of a cluster bus, which gets the request, need not know the option. */
+  request->is_json = FALSE;
   if ((is_long_poll || (flags & HW_OPERATION_COMMITS) != 0) &&
       !hw_dbus_charge_take (&self->charge, call->peer, HW_DBUS_CHARGE_CALL, 0, on_peer_left,
                             &error))

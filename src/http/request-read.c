@@ -181,7 +181,8 @@ hw_http_request_check_fields (HwHttpRequest *self, const HwField *fields, const 
   guint n = 0;
 
   for (; fields != NULL && fields->key != NULL; fields++)
-    names[n++] = hw_field_get_json_name (fields);
+    if ((fields->flags & HW_FIELD_NO_JSON) == 0)
+      names[n++] = hw_field_get_json_name (fields);
   for (; others != NULL && *others != NULL; others++)
     names[n++] = *others;
   names[n] = NULL;

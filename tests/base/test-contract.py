@@ -277,7 +277,7 @@ class OpenApi(Contract):
                 )
                 route = self.api["paths"][path][method]
                 self.check_request(
-                    operation["request"],
+                    [field for field in operation["request"] if not field["no_json"]],
                     self.schema_of(route["requestBody"])
                     if operation["has_body"]
                     else self.describe_query(route),

@@ -43,14 +43,21 @@ class Costs(Case):
         self.run_headway("pub", bus, "--ndjson", stdin="".join(lines))
 
     def test_a_job_costs_a_small_multiple_of_its_event(self) -> None:
-        """Over D-Bus, GDBus takes about half of the instructions for a job."""
         self.run_headway("group", "create", "q", "g")
         self.publish("q", range(2000), data={"pad": "x" * 300})
         for self.http in False, True:
             log = self.count(2000, "log", "q", "--json")
-            self.assertLess(self.count(2000, "jobs", "q", "--json"), 10 * log)
+            self.assertLess(self.count(2000, "jobs", "q", "--json"), 4 * log)
             # The table has a heading, and a note that there is no worker.
-            self.assertLess(self.count(2002, "jobs", "q"), 20 * log)
+            self.assertLess(self.count(2002, "jobs", "q"), 10 * log)
+
+    def test_a_finished_job_costs_a_small_multiple_of_its_event(self) -> None:
+        self.run_headway("group", "create", "q", "g")
+        self.publish("q", range(500), data={"pad": "x" * 300})
+        self.run_headway("work", "q", "g", "--until-empty", "--", "true")
+        for self.http in False, True:
+            log = self.count(500, "log", "q", "--json")
+            self.assertLess(self.count(500, "jobs", "q", "--all", "--json"), 4 * log)
 
     def test_each_id_of_a_library_call_costs_the_same(self) -> None:
         """`cancel` first lists its ids in one call. Here none is selected, and headwayd then refuses

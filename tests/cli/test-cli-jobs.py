@@ -200,7 +200,14 @@ class Jobs(JobCase):
         freed = json.loads(self.run_headway("purge", "b", "--json")[0])
         self.assertEqual((freed["events"], freed["results"]), (1, 1))
         self.assertNotIn("history", self.jobs("1")[0])
-        self.assertIn("NoSuchBus", self.run_headway("purge", "missing", status=1)[1])
+        self.assertIn('"missing"', self.run_headway("purge", "missing", status=1)[1])
+
+    def test_the_deepest_data_is_listed(self):
+        self.queue(1)
+        deep = "[" * 128 + "]" * 128
+        self.run_headway("pub", "b", "t", deep)
+        self.assertEqual([job["event"]["data"] for job in self.jobs()], [1, json.loads(deep)])
+        self.assertIn(deep, self.run_headway("jobs", "b", "2")[0])
 
     def test_a_refused_report_target_leaves_no_queue(self):
         refusal = self.run_headway("group", "create", "b", "g", "--report-to=r", status=1)[1]

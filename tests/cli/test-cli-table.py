@@ -303,7 +303,7 @@ class ManyBuses(TableCase):
         trace = "\n".join(self.screen("jobs", rows=14))
         self.assertEqual(trace.count("member -> 'ListGroups'"), 30)
         self.assertEqual(trace.count("member -> 'ListJobs'"), 5)
-        self.assertIn(trace.count("'state': <'waiting'>"), range(4, 16))
+        self.assertIn(trace.count('"state":"waiting"'), range(4, 16))
 
     def test_the_list_of_buses_comes_in_pages(self) -> None:
         names = [f"b{number:03}" for number in range(200)]

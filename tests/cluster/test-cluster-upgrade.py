@@ -6,6 +6,7 @@ With HEADWAY_LONG in the environment, the previous release also runs beside this
 
 import contextlib
 import itertools
+import json
 import re
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -654,6 +655,16 @@ class MixedTest(ExpiryCase):
         group = old.call("GET", "/groups/g")
         self.assertEqual([group[key] for key in ("done", "lost", "lostUnknown")], [3, 0, False])
         self.assertNotIn("damage", old.daemon.errors())
+
+    def test_the_command_lists_the_jobs_that_it_leads(self):
+        old = self.old_machine().join(whenFull="refuse")
+        old.call("PUT", "/groups/g", {}, 201)
+        old.post({}, {})
+        new = self.machine("new").join()
+        wait_until(lambda: new.call("GET").get("leader") == "old", "the old leader")
+        listed = [json.loads(line) for line in new.shell("headway jobs jobs --json").splitlines()]
+        self.assertEqual(listed, old.call("GET", "/jobs")["jobs"])
+        self.assertEqual(len(listed), 2)
 
     def test_a_lane_depth_is_refused_beside_it_and_keeps_it_from_leading(self):
         new = self.machine("new").join(whenFull="refuse")

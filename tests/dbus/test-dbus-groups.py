@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import pathlib
 import re
@@ -234,6 +235,24 @@ class GroupTest(Case):
         self.assertTrue(info["finished"])
         self.assertEqual(call("RetryJobs", all=True), (1,))
         self.assertEqual(sorted(attempts(self.group.take(max=3))), [(1, 1), (3, 1)])
+
+    def test_jobs_are_listed_as_json(self) -> None:
+        def call(**given: Any) -> Any:
+            return self.own.bus("jobs", "ListJobs", "(a{sv})", options(**given))
+
+        self.assertEqual(call(json=True), call())
+        self.own.publish_many("jobs", 3)
+        self.group.nack(self.group.take(), retry=False, reason='"kaputt"\nü')
+        two = {"limit": GLib.Variant("u", 2)}
+        jobs, info = self.own.bus("jobs", "ListJobs", "(a{sv})", {**two, **options(json=True)})
+        self.assertEqual([list(job) for job in jobs], [["json"]] * 2)
+        first, second = (json.loads(job["json"]) for job in jobs)
+        self.assertEqual(
+            (first["state"], first["history"][0]["reason"], second["event"]["id"]),
+            ("failed", '"kaputt"\nü', 2),
+        )
+        self.assertEqual(info, self.own.bus("jobs", "ListJobs", "(a{sv})", two)[1])
+        self.assertEqual(call(json=False), call())
 
     def test_a_failed_job_comes_back_or_becomes_a_dead_letter(self) -> None:
         self.own.publish_many("jobs", 3)

@@ -226,6 +226,10 @@ class WaitTest(GroupCase):
         status, answer = self.ask_and_half_close("/bus/b/jobs?id=1&wait=60s")
         self.assertEqual((status, answer["finished"]), (200, False))
 
+    def test_the_option_json_of_d_bus_is_no_parameter(self):
+        self.ask("PUT", "/bus/b", status=201)
+        self.assertIn('"json"', self.ask("GET", "/bus/b/jobs?json=1", status=400)["error"])
+
     def test_a_wait_ends_with_the_group_the_bus_or_headwayd(self):
         self.ask("PUT", "/bus/b", status=201)
         self.assertIs(self.ask("POST", f"{GROUP}/take", {"untilEmpty": True})["empty"], True)

@@ -57,6 +57,18 @@ class Jobs(Case):
         )
         self.assertEqual(self.output(program), ["cancelled cancelled cancelled done done"])
 
+    def test_a_list_as_json_has_all_pages_and_a_wait_its_failures(self):
+        program = self.work(
+            """
+            jobs(2500)
+            listed = client.list_jobs('b', {'json': True}).unpack()
+            print({tuple(job) for job in listed}, [json.loads(job['json'])['event']['data'] for job in listed] == [*range(1, 2501)])
+            client.cancel_jobs('b', {'ids': range(2, 2501)})
+            worker(attempts=1).next().fail('no')
+            print([json.loads(job['json'])['reason'] for job in client.wait_for_jobs('b', {'json': True}).unpack()])"""
+        )
+        self.assertEqual(self.output(program), ["{('json',)} True", "['no']"])
+
     def test_large_results_are_sent_in_several_requests(self):
         program = self.work(
             """

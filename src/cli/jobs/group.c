@@ -164,12 +164,9 @@ hw_cli_groups_dup_obstacles (GVariant *groups, const char *name)
 }
 
 char *
-hw_cli_groups_dup_missing (const char *bus, GVariant *job)
+hw_cli_groups_dup_missing (const char *bus, const char *group, const char *state)
 {
-  g_autofree char *group = job != NULL ? hw_cli_dbus_dup_text (job, "group") : NULL;
-  g_autofree char *state = job != NULL ? hw_cli_dbus_dup_text (job, "state") : NULL;
-
-  if (job == NULL || *group != '\0' || !g_str_equal (state, "waiting"))
+  if (*group != '\0' || !g_str_equal (state, "waiting"))
     return NULL;
   return g_strdup_printf (
     _ ("no worker has come to bus \"%s\" yet; start one with \"headway work\""), bus);

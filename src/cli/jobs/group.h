@@ -15,9 +15,9 @@ void hw_cli_groups_append_summary (GVariant *groups, GString *text);
 /* Returns: (transfer full) (nullable): one line that says why the jobs of the group @name, or of
  * any group if it is NULL, do not start. @groups: (nullable). */
 char *hw_cli_groups_dup_obstacles (GVariant *groups, const char *name);
-/* Returns: (transfer full) (nullable): a hint to start a worker if @job, (nullable), is waiting
- * because @bus has no group yet, and otherwise NULL. */
-char *hw_cli_groups_dup_missing (const char *bus, GVariant *job);
+/* Returns: (transfer full) (nullable): a hint to start a worker if a job with this @group and
+ * @state is waiting because @bus has no group yet, and otherwise NULL. */
+char *hw_cli_groups_dup_missing (const char *bus, const char *group, const char *state);
 /* Explains on standard error that a retry skips jobs that newer ones have replaced, if the group
  * @name has --newest-only. If @name is NULL, any group of @bus counts. */
 void hw_cli_groups_say_replaced (HeadwayClient *client, const char *bus, const char *name);

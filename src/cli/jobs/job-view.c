@@ -28,11 +28,9 @@ hw_cli_job_append_json (GString *out, const HwCliJob *job)
 
   hw_fields_append_members (g_string_append_c (out, '{'), hw_job_fields, &job->info,
                             &(HwJsonFormat){ 0 });
-  if (*job->event != '\0')
-    {
-      g_string_append (out, ",\"event\":");
-      g_string_append (out, job->event);
-    }
+  if (job->event.length > 0)
+    g_string_append_len (g_string_append (out, ",\"event\":"), job->event.text,
+                         (gssize) job->event.length);
   if (job->duration_us > 0)
     g_string_append_printf (out, ",\"durationMs\":%s",
                             HW_CLI_NUMBER ((guint64) job->duration_us / 1000));

@@ -3,67 +3,91 @@
 
 #include "cli/jobs/listed-job.h"
 
+#include "base/fields-json.h"
 #include "cli/jobs/run/queue.h"
 
-/* Ignores an entry of an unknown key or type, because headwayd may be newer. */
-static void
-set_field (const HwField *fields, const char *key, GVariant *value, gpointer values)
+/* The job and its event add two levels around the data. */
+static constexpr guint DEPTH_MAX = HW_JSON_DEPTH_MAX + 2;
+
+static void read_members (HwCliJob *self,
+                          const HwField *fields,
+                          const HwJson *object,
+                          void *values);
+
+static GArray *
+read_items (HwCliJob *self, const HwField *field, const HwJson *array)
 {
-  const HwField *field = hw_fields_find (fields, key);
+  GArray *items = g_array_new (FALSE, TRUE, (guint) field->size);
+  HwJsonIter iter;
+  HwJson item;
 
-  if (field != NULL && field->type == HW_FIELD_TIME &&
-      g_variant_is_of_type (value, G_VARIANT_TYPE_INT64))
-    hw_field_set_number (field, values, (guint64) g_variant_get_int64 (value) / 1000);
-  else if (field != NULL && field->type < HW_FIELD_TIME)
-    hw_field_set (field, key, value, values, NULL);
-}
-
-static void
-set_history (HwCliJob *self, GVariant *history)
-{
-  const HwField *fields = hw_fields_find (hw_job_fields, "history")->fields;
-  guint n = (guint) g_variant_n_children (history);
-
-  self->info.history = g_array_set_size (g_array_new (FALSE, TRUE, sizeof (HwAttempt)), n);
-  for (guint i = 0; i < n; i++)
+  for (hw_json_iter_init (&iter, array); hw_json_iter_next (&iter, NULL, &item);)
     {
-      g_autoptr (GVariant) attempt = g_variant_get_child_value (history, i);
-      GVariantIter iter;
-      GVariant *value;
-      const char *key;
-
-      for (g_variant_iter_init (&iter, attempt);
-           g_variant_iter_next (&iter, "{&sv}", &key, &value);)
-        {
-          g_ptr_array_add (self->values, value);
-          set_field (fields, key, value, &g_array_index (self->info.history, HwAttempt, i));
-        }
+      g_array_set_size (items, items->len + 1);
+      read_members (self, field->fields, &item, items->data + (items->len - 1) * field->size);
     }
+  return items;
+}
+
+/* Ignores a value of another type, and an unknown word, because headwayd may be newer. */
+static void
+read_member (HwCliJob *self, const HwField *field, const HwJson *json, void *values)
+{
+  void *member = G_STRUCT_MEMBER_P (values, field->offset);
+  char *text = self->texts + (json->text - g_variant_get_string (self->json, NULL));
+  guint64 number;
+
+  if (field->type == HW_FIELD_EVENT)
+    self->event = *json;
+  else if (field->type == HW_FIELD_DICTS && json->type == HW_JSON_ARRAY)
+    *(GArray **) member = read_items (self, field, json);
+  else if (field->type == HW_FIELD_BOOLEAN)
+    hw_json_get_boolean (json, member);
+  else if (field->type == HW_FIELD_INT32)
+    hw_json_get_int (json, G_MAXINT, member);
+  else if (field->type == HW_FIELD_JSON)
+    {
+      *(char *) mempcpy (text, json->text, json->length) = '\0';
+      *(char **) member = text;
+    }
+  else if (field->type == HW_FIELD_STRING)
+    {
+      if (json->type == HW_JSON_STRING && hw_json_decode_string (json, text, NULL))
+        *(char **) member = text;
+    }
+  else if (field->type == HW_FIELD_WORD)
+    {
+      for (guint i = 0; field->words[i] != NULL; i++)
+        if (hw_json_string_equals (json, field->words[i]))
+          hw_field_set_number (field, values, i);
+    }
+  else if (field->type != HW_FIELD_DICTS && hw_json_get_uint (json, G_MAXUINT64, &number))
+    hw_field_set_number (field, values, number);
 }
 
 static void
-set_member (HwCliJob *self, const char *key, GVariant *value)
+read_members (HwCliJob *self, const HwField *fields, const HwJson *object, void *values)
 {
-  char type = *g_variant_get_type_string (value);
+  HwJson members[HW_FIELDS_MAX];
 
-  if (type == 's' && g_str_equal (key, "event"))
-    self->event = g_variant_get_string (value, NULL);
-  else if (type == 's' && g_str_equal (key, "exit"))
-    self->exit = g_variant_get_string (value, NULL);
-  else if (type == 'x' && g_str_equal (key, "duration-us"))
-    self->duration_us = g_variant_get_int64 (value);
-  else if (g_str_equal (key, "history") && g_variant_is_of_type (value, G_VARIANT_TYPE ("aa{sv}")))
-    set_history (self, value);
-  else
-    set_field (hw_job_fields, key, value, &self->info);
+  hw_fields_find_members (fields, object, members);
+  for (const HwField *at = fields; at->key != NULL; at++)
+    if (members[at - fields].text != NULL)
+      read_member (self, at, &members[at - fields], values);
 }
 
 HwCliJob *
-hw_cli_job_new (GVariant *listed, const char *bus)
+hw_cli_job_new (GVariant *listed, const char *bus, GError **error)
 {
-  HwCliJob *self = g_new (HwCliJob, 1);
-  gsize n = g_variant_n_children (listed);
+  g_autoptr (GVariant) json = g_variant_lookup_value (listed, "json", G_VARIANT_TYPE_STRING);
+  gsize length = 0;
+  const char *text = json != NULL ? g_variant_get_string (json, &length) : "";
+  HwJson object;
+  HwCliJob *self;
 
+  if (!hw_json_validate (text, length, DEPTH_MAX, &object, error))
+    return NULL;
+  self = g_new (HwCliJob, 1);
   *self = (HwCliJob){
     .info = { .status = HW_STATUS_UNKNOWN,
               .group = "",
@@ -73,20 +97,11 @@ hw_cli_job_new (GVariant *listed, const char *bus)
               .progress = "",
               .result = "" },
     .bus = bus,
-    .event = "",
-    .listed = g_variant_ref (listed),
-    .values = g_ptr_array_new_full ((guint) n, (GDestroyNotify) g_variant_unref),
+    .event = { .text = "" },
+    .json = g_steal_pointer (&json),
+    .texts = g_malloc (length),
   };
-  for (gsize i = 0; i < n; i++)
-    {
-      g_autoptr (GVariant) entry = g_variant_get_child_value (listed, i);
-      g_autoptr (GVariant) key = g_variant_get_child_value (entry, 0);
-      g_autoptr (GVariant) boxed = g_variant_get_child_value (entry, 1);
-      GVariant *value = g_variant_get_variant (boxed);
-
-      g_ptr_array_add (self->values, value);
-      set_member (self, g_variant_get_string (key, NULL), value);
-    }
+  read_members (self, hw_job_fields, &object, &self->info);
   return self;
 }
 
@@ -94,8 +109,9 @@ void
 hw_cli_job_free (HwCliJob *self)
 {
   g_clear_pointer (&self->info.history, g_array_unref);
-  g_ptr_array_unref (self->values);
-  g_variant_unref (self->listed);
+  g_variant_unref (self->json);
+  g_free (self->texts);
+  g_free (self->exit);
   g_free (self);
 }
 
@@ -106,9 +122,11 @@ hw_cli_job_parse_event (HwCliJob *self)
   HwJson name, value;
   guint64 time_ms;
 
-  self->topic = self->type = self->principal = self->data = self->meta = hw_json_parse ("");
-  if (hw_json_iter_parse (&iter, self->event) != HW_JSON_OBJECT)
+  self->topic = self->type = self->principal = self->data = self->meta =
+    (HwJson){ .text = "", .type = HW_JSON_INVALID };
+  if (self->event.type != HW_JSON_OBJECT)
     return;
+  hw_json_iter_init (&iter, &self->event);
   while (hw_json_iter_next (&iter, &name, &value))
     if (hw_json_is (&name, "\"topic\""))
       self->topic = value;

@@ -10,15 +10,15 @@ G_BEGIN_DECLS
 /**
  * HwCliJob:
  *
- * A job of headway_client_list_jobs(), unpacked once, because a lookup in its dictionary costs more
- * than printing the value. It belongs to the list that will print it. A text or a slice that the
- * job lacks is empty, unless it is marked as nullable.
+ * A job that headway_client_list_jobs() has returned as JSON, unpacked once. It belongs to the list
+ * that will print it. A text or a slice that the job lacks is empty, unless it is marked as
+ * nullable.
  */
 typedef struct
 {
-  HwJobInfo info;    /* without its event */
-  const char *bus;   /* borrowed, outlives self; nullable: it is not shown */
-  const char *event; /* the envelope */
+  HwJobInfo info;  /* without its event */
+  const char *bus; /* borrowed, outlives self; nullable: it is not shown */
+  HwJson event;    /* the envelope */
 
   /* Members of the envelope, after hw_cli_job_parse_event(). */
   HwJson topic, type, principal, data, meta;
@@ -26,14 +26,14 @@ typedef struct
 
   /* Of a finished command of `headway run`; see hw_run_complete_job(). */
   gint64 duration_us;
-  const char *exit; /* nullable */
+  char *exit; /* owned, nullable: the exit status of a failure or its signal, as text */
 
-  GVariant *listed;  /* owned: the dictionary */
-  GPtrArray *values; /* owned: the variants that the texts point into */
+  GVariant *json; /* owned: the string that the slices point into */
+  char *texts;    /* owned: the strings of `info`, each at the offset that it has in `json` */
 } HwCliJob;
 
-/* @listed: an `a{sv}`. */
-HwCliJob *hw_cli_job_new (GVariant *listed, const char *bus);
+/* @listed: an `a{sv}` with the key `json`. Returns: (transfer full) (nullable). */
+HwCliJob *hw_cli_job_new (GVariant *listed, const char *bus, GError **error);
 void hw_cli_job_free (HwCliJob *self);
 
 /* A separate step, because JSON output takes the envelope as it is. */

@@ -14,6 +14,15 @@ has_group_options (HwOperationId operation)
   return operation == HW_OPERATION_PUT_GROUP || operation == HW_OPERATION_JOIN_GROUP;
 }
 
+gboolean
+hw_call_lists_json (const HwCall *call)
+{
+  gboolean is_json;
+
+  return call->operation == HW_OPERATION_LIST_JOBS &&
+         g_variant_lookup (call->request, "json", "b", &is_json) && is_json;
+}
+
 /* --- D-Bus ----------------------------------------------------------------------------------- */
 
 static GVariant *
@@ -54,7 +63,10 @@ write_arguments (HwCall *call, GVariant *request)
 static GVariant *
 convert_body (HwCall *call, const char *body)
 {
-  GVariant *reply = hw_dict_from_json (hw_operations[call->operation].reply, body);
+  GVariant *reply =
+    hw_dict_from_json (hw_call_lists_json (call) ? hw_json_jobs_reply
+                                                 : hw_operations[call->operation].reply,
+                       body);
 
   if (reply != NULL && has_group_options (call->operation))
     reply = hw_dict_add (reply, "created", g_variant_new_boolean (call->http.status == 201));
@@ -93,7 +105,12 @@ append_parameters (GString *path, const HwField *fields, GVariant *request)
 
   g_variant_iter_init (&iter, request);
   while (g_variant_iter_loop (&iter, "{&sv}", &key, &value))
-    append_parameter (path, hw_field_get_json_name (hw_fields_find (fields, key)), value);
+    {
+      const HwField *field = hw_fields_find (fields, key);
+
+      if ((field->flags & HW_FIELD_NO_JSON) == 0)
+        append_parameter (path, hw_field_get_json_name (field), value);
+    }
 }
 
 static void

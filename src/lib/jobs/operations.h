@@ -22,6 +22,8 @@ HwCall *hw_method_operation (HwOperationId operation,
                              const char *group,
                              GVariant *request);
 
+/* Whether @call asks for jobs with the option `json`. */
+gboolean hw_call_lists_json (const HwCall *call);
 /* Makes @call ask for another operation, with the same request. */
 void hw_call_set_operation (HwCall *call, HwOperationId operation);
 /* @request: (transfer floating). */

@@ -4,7 +4,6 @@
 #include "cli/jobs/run/lookup.h"
 
 #include "base/text.h"
-#include "cli/dbus.h"
 #include "cli/jobs/run/times.h"
 
 #include <glib/gi18n.h>
@@ -46,32 +45,36 @@ describe_exit (const HwRunMark *mark)
                                                          : NULL;
 }
 
-GVariant *
-hw_run_complete_job (HwRunQueue *queue, GVariant *listed)
+/* Returns: (transfer full) (nullable). */
+static HwRunJob *
+load_job (HwRunQueue *queue, const HwCliJob *listed)
 {
-  g_auto (GVariantDict) dict = G_VARIANT_DICT_INIT (listed);
-  g_autoptr (HwRunJob) job = NULL;
-  g_autofree char *exit = NULL;
-  HwRunTimes times;
+  g_autofree char *meta =
+    listed->meta.length > 0 ? g_strndup (listed->meta.text, listed->meta.length) : NULL;
 
-  if (!hw_cli_dbus_has_text (listed, "group", HW_RUN_GROUP) || hw_run_is_unfinished (listed))
-    return g_variant_ref (listed);
-  times = hw_run_times_load (queue, hw_cli_dbus_get_number (listed, "id"));
-  if (times.started_us > 0)
-    g_variant_dict_insert (&dict, "started-at", "x", times.started_us);
-  if (times.duration_us > 0)
-    g_variant_dict_insert (&dict, "duration-us", "x", times.duration_us);
-  if (hw_cli_dbus_has_text (listed, "state", "failed") &&
-      (job = hw_run_queue_load_listed (queue, listed)) != NULL &&
-      (exit = describe_exit (&job->row.mark)) != NULL)
-    g_variant_dict_insert (&dict, "exit", "s", exit);
-  return g_variant_ref_sink (g_variant_dict_end (&dict));
+  return hw_run_job_load_event (queue->folder, listed->info.id, meta, NULL);
 }
 
 void
-hw_run_append_details (HwRunQueue *queue, GVariant *listed, GString *text)
+hw_run_complete_job (HwRunQueue *queue, HwCliJob *listed)
 {
-  g_autoptr (HwRunJob) job = queue != NULL ? hw_run_queue_load_listed (queue, listed) : NULL;
+  g_autoptr (HwRunJob) job = NULL;
+  HwRunTimes times;
+
+  if (listed->info.status <= HW_STATUS_RETRYING)
+    return;
+  times = hw_run_times_load (queue, listed->info.id);
+  if (times.started_us > 0)
+    listed->info.started_ms = times.started_us / G_TIME_SPAN_MILLISECOND;
+  listed->duration_us = times.duration_us;
+  if (listed->info.status == HW_STATUS_FAILED && (job = load_job (queue, listed)) != NULL)
+    listed->exit = describe_exit (&job->row.mark);
+}
+
+void
+hw_run_append_details (HwRunQueue *queue, const HwCliJob *listed, GString *text)
+{
+  g_autoptr (HwRunJob) job = queue != NULL ? load_job (queue, listed) : NULL;
   g_auto (HwRunCommand) command = { 0 };
   g_autofree char *folder = NULL;
 
