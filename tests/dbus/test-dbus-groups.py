@@ -254,6 +254,14 @@ class GroupTest(Case):
         self.assertEqual(info, self.own.bus("jobs", "ListJobs", "(a{sv})", two)[1])
         self.assertEqual(call(json=False), call())
 
+    def test_escapes_count_toward_the_size_of_a_page(self) -> None:
+        self.own.publish_many("jobs", 100)
+        jobs = self.group.take(max=100)
+        self.group.nack(jobs, retry=False, reason="\x01" * 4096, stack="\x02" * 4096)
+        page, info = self.own.bus("jobs", "ListJobs", "(a{sv})", options(json=True))
+        self.assertTrue(info["more"])
+        self.assertAlmostEqual(sum(len(job["json"]) for job in page), 2**20, delta=100_000)
+
     def test_a_failed_job_comes_back_or_becomes_a_dead_letter(self) -> None:
         self.own.publish_many("jobs", 3)
         self.group.nack(self.group.take(max=3), release=True)

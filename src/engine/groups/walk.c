@@ -3,6 +3,7 @@
 
 #include "engine/groups/walk.h"
 
+#include "base/json.h"
 #include "engine/groups/attempts.h"
 #include "engine/groups/costs.h"
 #include "engine/groups/job.h"
@@ -237,6 +238,13 @@ get_length (const char *text)
   return text != NULL ? strlen (text) : 0;
 }
 
+/* A reply can be JSON, in which a control character takes six bytes. @text: (nullable). */
+static gsize
+measure_string (const char *text)
+{
+  return text != NULL ? hw_json_measure_string (text, strlen (text)) : 0;
+}
+
 /* Returns: when the job was last published, started or ended, as far as that is known. */
 static gint64
 get_latest_ms (const HwJobInfo *info, const HwEvent *event)
@@ -259,8 +267,8 @@ measure_history (const GArray *history)
   gsize bytes = 0;
 
   for (guint i = 0; history != NULL && i < history->len; i++)
-    bytes += ATTEMPT_BYTES + get_length (g_array_index (history, HwAttempt, i).worker) +
-             get_length (g_array_index (history, HwAttempt, i).reason);
+    bytes += ATTEMPT_BYTES + measure_string (g_array_index (history, HwAttempt, i).worker) +
+             measure_string (g_array_index (history, HwAttempt, i).reason);
   return bytes;
 }
 
@@ -283,9 +291,9 @@ add_item (HwJobQuery *self, HwGroup *group, HwJobStatus status, HwEvent *event)
    * machines and the code of the workers. */
   if (hw_query_is_tracked (self, group))
     info.worker = info.stack = NULL;
-  self->bytes += (event != NULL ? hw_event_get_size (event) : 0) + get_length (info.reason) +
-                 get_length (info.stack) + get_length (info.progress) + get_length (info.result) +
-                 measure_history (history);
+  self->bytes += (event != NULL ? hw_event_get_size (event) : 0) + measure_string (info.reason) +
+                 measure_string (info.stack) + get_length (info.progress) +
+                 get_length (info.result) + measure_history (history);
   if (items->len == self->limit || (items->len > 0 && self->bytes > (gsize) HW_REPLY_BYTES))
     return FALSE;
   info.history = g_steal_pointer (&history);
