@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* `headway pub`: publishes or schedules one event. */
+/* `headway pub`: what all its forms share, and the publishing or scheduling of one event. */
 #include "config.h"
 
 #include "cli/pub.h"
@@ -57,7 +57,8 @@ hw_cli_pub_is_blank (HwSlice line)
   return TRUE;
 }
 
-/* A user who sees only an error would publish the events again. @status: of the publishing. */
+/* A user who sees only an error would publish the events again. @status: of the publishing.
+ * @is_interrupted: a signal has stopped the publishing, so the jobs are not awaited. */
 int
 hw_cli_pub_await_jobs (HwCli *cli,
                        const HwCliPubOptions *options,

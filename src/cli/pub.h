@@ -8,6 +8,7 @@
 
 G_BEGIN_DECLS
 
+/* The options of one call of the command. pub.c owns them until the command ends. */
 typedef struct
 {
   char *type; /* owned, nullable, as are the next three */

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Adapters reach the engine only by its verbs: those here, those of registry.h for finding and
- * creating buses, those of admission.h for permissions, and the requests of requests.h. Each verb
- * takes the caller, checks its permissions, and counts and reports refusals. */
+ * creating buses, those of admission.h for permissions, and the requests of requests.h and
+ * requests-bus.h. Each verb takes the caller, checks its permissions, and counts and reports
+ * refusals. */
 #pragma once
 
 #include "engine/registry-cluster.h"
