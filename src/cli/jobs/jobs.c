@@ -239,7 +239,7 @@ run (HwCli *cli,
     { options.is_list ? "last" : NULL, 'n', 0, G_OPTION_ARG_STRING, &options.last_text,
       N_ ("Only the newest NUMBER jobs"), N_ ("NUMBER") },
     { "since", 0, 0, G_OPTION_ARG_STRING, &options.since,
-      N_ ("Only jobs that were published, started or ended at or after TIME"), N_ ("TIME") },
+      N_ ("Only jobs that were published or have run since TIME"), N_ ("TIME") },
     { NULL },
   };
   int status = hw_cli_run (cli, &syntax, entries, argv, &options.words, func);

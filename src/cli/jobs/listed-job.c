@@ -47,7 +47,7 @@ read_member (HwCliJob *self, const HwField *field, const HwJson *json, void *val
     hw_json_get_int (json, G_MAXINT, member);
   else if (field->type == HW_FIELD_JSON)
     {
-      *(char *) mempcpy (text, json->text, json->length) = '\0';
+      text[json->length] = '\0';
       *(char **) member = text;
     }
   else if (field->type == HW_FIELD_STRING)
@@ -99,7 +99,7 @@ hw_cli_job_new (GVariant *listed, const char *bus, GError **error)
     .bus = bus,
     .event = { .text = "" },
     .json = g_steal_pointer (&json),
-    .texts = g_malloc (length),
+    .texts = g_memdup2 (text, length + 1),
   };
   read_members (self, hw_job_fields, &object, &self->info);
   return self;

@@ -29,7 +29,7 @@ typedef struct
   char *exit; /* owned, nullable: the exit status of a failure or its signal, as text */
 
   GVariant *json; /* owned: the string that the slices point into */
-  char *texts;    /* owned: the strings of `info`, each at the offset that it has in `json` */
+  char *texts;    /* owned: a copy of it, in which the strings of `info` are decoded and ended */
 } HwCliJob;
 
 /* @listed: an `a{sv}` with the key `json`. Returns: (transfer full) (nullable). */

@@ -37,7 +37,7 @@ typedef struct
   /* The list first goes on with the job `after_id` in the groups after this one. */
   char *after_group; /* owned, nullable */
   gint64 wait_us;
-  gint64 since_us; /* leaves out the jobs to which nothing has happened since; 0: none */
+  gint64 since_us; /* keeps the jobs that were published or have run since; 0: all */
   gint64 until_us; /* of a purge; 0: none */
 } HwSelection;
 

@@ -245,7 +245,7 @@ measure_string (const char *text)
   return text != NULL ? hw_json_measure_string (text, strlen (text)) : 0;
 }
 
-/* Returns: when the job was last published, started or ended, as far as that is known. */
+/* Returns: the time of the last known publish of the job, or start or end of an attempt. */
 static gint64
 get_latest_ms (const HwJobInfo *info, const HwEvent *event)
 {
@@ -291,9 +291,9 @@ add_item (HwJobQuery *self, HwGroup *group, HwJobStatus status, HwEvent *event)
    * machines and the code of the workers. */
   if (hw_query_is_tracked (self, group))
     info.worker = info.stack = NULL;
-  self->bytes += (event != NULL ? hw_event_get_size (event) : 0) + measure_string (info.reason) +
-                 measure_string (info.stack) + get_length (info.progress) +
-                 get_length (info.result) + measure_history (history);
+  self->bytes += (event != NULL ? hw_event_get_size (event) : 0) + measure_string (info.worker) +
+                 measure_string (info.reason) + measure_string (info.stack) +
+                 get_length (info.progress) + get_length (info.result) + measure_history (history);
   if (items->len == self->limit || (items->len > 0 && self->bytes > (gsize) HW_REPLY_BYTES))
     return FALSE;
   info.history = g_steal_pointer (&history);
