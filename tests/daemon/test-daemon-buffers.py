@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+import fcntl
 import json
 import re
 import select
@@ -11,6 +12,7 @@ import selectors
 import signal
 import socket
 import sys
+import termios
 import time
 from typing import Any
 
@@ -255,6 +257,9 @@ class BuffersCase(Case):
     def test_a_poll_without_room_says_that_there_is_more(self) -> None:
         self.fill_unread_quota(68)
         end = self.send("GET /bus/b/log?after=2001&wait=60", "", b"")
+        # headwayd serves connections in any order. If the event came first, the request would be
+        # one for a page, which waits for room and then gets 503.
+        wait_until(lambda: fcntl.ioctl(end, termios.TIOCOUTQ, bytes(4)) == bytes(4), "the reading")
         self.assert_answered_first("GET /health", b" 200 ")
         self.root.publish("b", json.dumps("x" * 20_000))
         # This ends the poll, as its time would.
