@@ -166,6 +166,17 @@ class Calls(Case):
         self.assertEqual(self.client.purge("b", until=HOUR)["events"], 0)
         self.assertEqual(self.client.purge("b")["events"], 1)
 
+    def test_since_selects_the_jobs_of_every_page(self):
+        self.client.create_bus("b", queue=True)
+        self.client.create_group("b", "g")
+        self.client.publish_many("b", [{"topic": "t", "data": n} for n in range(1500)])
+        time.sleep(0.01)
+        start = datetime.datetime.now(datetime.timezone.utc)
+        time.sleep(0.01)
+        for count in 1000, 100:
+            self.client.request("POST", "/bus/b/groups/g/take", {"max": count})
+        self.assertEqual(len(self.client.list_jobs("b", since=start)), 1100)
+
     def test_scheduling(self):
         due = datetime.datetime.now(datetime.timezone.utc).replace(microsecond=0) + HOUR
         self.assertEqual(self.client.schedule("b", "t", 1, at=due, key="a+b"), due)
