@@ -44,9 +44,9 @@ read_number (const HwField *field, const HwJson *json)
                                         : g_variant_new_uint64 (number);
 }
 
-/* One pass does this, because a search for each field would skip over a large event again and
- * again. The search for a name begins behind the last match, as headwayd keeps the table's order.
- */
+/* The object is read only once, because a separate search for each field would skip over a large
+ * event repeatedly. headwayd writes the members in the order of the table, so each lookup starts at
+ * the field after the previous match. */
 void
 hw_fields_find_members (const HwField *fields, const HwJson *object, HwJson *members)
 {
