@@ -844,7 +844,7 @@ class Commands(JobCase):
 
     def test_newest_only_and_reports(self):
         create = "group", "create", "b", "g", "--newest-only", "--report-to=out"
-        self.assertIn('no bus "out"', self.run_headway(*create, status=1)[1])
+        self.assertIn('there is no bus "out"', self.run_headway(*create, status=1)[1])
         self.run_headway("create", "out")
         self.run_headway(*create)
         self.run_headway("close", "out")
