@@ -82,6 +82,16 @@ class ProportionTest(JobsCase):
         self.restart(is_crash=True)
         self.assertEqual([self.scheduled(f"user{n}") for n in range(300)], [["x"]] * 300)
 
+    def test_few_small_commits_enlarge_the_write_ahead_log(self):
+        self.begin()
+        self.call("PUT", "b", DURABLE)
+        (log,) = pathlib.Path(self.folder).rglob("headway.db-wal")
+        sizes = set()
+        for _ in range(100):
+            self.call("POST", "b/events", event(2000))
+            sizes.add(log.stat().st_size)
+        self.assertIn(len(sizes), range(2, 30))
+
     def test_publishers_go_on_during_a_backup_which_is_whole(self):
         def copy():
             with contextlib.closing(self.daemon.http()) as connection:
