@@ -23,6 +23,7 @@ from cli_case import HEADWAY, PATIENCE, Case
 # Records its argument, and runs until the file `go` exists.
 HOLD = "sh", "-c", 'echo "$1" >> starts; while [ ! -e go ]; do sleep 0.02; done', "sh"
 RECORD = "sh", "-c", 'echo "$1" >> starts', "sh"
+PF_FORKNOEXEC = 0x40
 
 
 class Terminal:
@@ -140,6 +141,21 @@ class RunCase(Case):
                     and f"XDG_STATE_HOME={self.folder}".encode() in (entry / "environ").read_bytes()
                 ):
                     found.append(int(entry.name))
+        return found
+
+    def true_workers(self):
+        """Returns the option --queue of each worker, by pid.
+
+        Until its exec, a child of a worker has the same command line, so workers() lists it too.
+        The flags are read first, because the exec can come between the two reads.
+        """
+        found = {}
+        for pid in self.workers():
+            with contextlib.suppress(OSError):
+                status = pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+                words = pathlib.Path(f"/proc/{pid}/cmdline").read_text().split("\0")
+                if not int(status[6]) & PF_FORKNOEXEC and words[1:3] == ["run", "--worker"]:
+                    found[pid] = words[3]
         return found
 
     def signal_workers(self, number):

@@ -34,8 +34,7 @@ class Holds(RunCase):
         self.await_starts(2)
         self.kill_workers()
         self.headway("run", "--resume", "--delayed")
-        self.assertEqual(len(self.workers(b"\0--worker\0--queue=late\0")), len(self.workers()))
-        self.assertTrue(self.workers())
+        self.assertEqual(list(self.true_workers().values()), ["--queue=late"])
         self.assertEqual(
             [path.parent.name.split("@")[0] for path in self.files("delayed")], ["late"]
         )
@@ -261,7 +260,7 @@ class Accidents(RunCase):
     def test_a_cancel_does_not_wait_for_the_next_heartbeat(self):
         number = self.queue(*HOLD, "a")
         self.await_starts(1)
-        (worker,) = self.workers()
+        (worker,) = self.true_workers()
         bell = os.open(self.files("worker.bell")[0], os.O_RDONLY | os.O_NONBLOCK)
         self.addCleanup(os.close, bell)
         os.kill(worker, signal.SIGSTOP)

@@ -390,7 +390,7 @@ class Files(RunCase):
         self.wait(
             lambda: json.loads(self.headway("group", "list", "run", "--json"))[0]["workers"] == 2
         )
-        (worker,) = self.workers()
+        (worker,) = self.true_workers()
         self.headway("group", "set", "run", "headway-run", "--max-running=9")
         os.kill(worker, signal.SIGSTOP)
         self.assertEqual(
