@@ -23,14 +23,19 @@ class WithoutVala(unittest.TestCase):
     def setUp(self):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         (self.folder / "bin").mkdir()
-        for program in pathlib.Path("/usr/bin").iterdir():
-            if not program.name.startswith(("vala", "vapigen")):
-                (self.folder / "bin" / program.name).symlink_to(program)
+        programs = {}
+        for folder in os.get_exec_path():
+            for program in pathlib.Path(folder).glob("*"):
+                programs.setdefault(program.name, program)
+        for name, program in programs.items():
+            if not name.startswith(("vala", "vapigen")):
+                (self.folder / "bin" / name).symlink_to(program)
 
     def output(self, *command, **variables):
         environment = {
             "PATH": str(self.folder / "bin"),
             "HOME": os.environ.get("HOME", "/"),
+            "CC": os.environ.get("CC", "cc"),
             **variables,
         }
         done = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
