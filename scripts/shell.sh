@@ -15,7 +15,8 @@ if [[ -z ${HEADWAY_SHELL:-} ]]; then
     trap 'rm -rf "$HEADWAY_SHELL"' EXIT
     # Ctrl-C is for what runs in the shell. This script still has to clean up.
     trap : INT
-    dbus-run-session -- "$self" "$@" 3>&2 2> "$HEADWAY_SHELL/message-bus.log"
+    # The stock configuration would start an installed headwayd, with the real state of the user, whenever ours is down.
+    dbus-run-session --config-file=tests/session.conf -- "$self" "$@" 3>&2 2> "$HEADWAY_SHELL/message-bus.log"
     exit
 fi
 

@@ -6,6 +6,7 @@ import pathlib
 import re
 import subprocess
 import sys
+import tempfile
 import unittest
 
 sys.dont_write_bytecode = True
@@ -110,6 +111,22 @@ class ReadmeTest(unittest.TestCase):
                               capture_output=True, text=True)
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertNotIn('No such process', done.stderr)
+
+    def test_the_shell_never_starts_an_installed_headwayd(self):
+        """That one would open the real state of the user."""
+        data = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (data / 'dbus-1/services').mkdir(parents=True)
+        (data / 'dbus-1/services/org.headway.Headway1.service').write_text(
+            f'[D-BUS Service]\nName=org.headway.Headway1\nExec=/usr/bin/touch {data}/started\n')
+        output = self.run_shell("""
+            kill $(pgrep -P $PPID -x headwayd)
+            while gdbus call -e -d org.freedesktop.DBus -o / -m org.freedesktop.DBus.GetNameOwner org.headway.Headway1; do
+                sleep 0.1
+            done
+            gdbus call -e -t 5 -d org.headway.Headway1 -o / -m org.freedesktop.DBus.Peer.Ping 2>&1 || true
+            """, XDG_DATA_DIRS=f'{data}:/usr/share')
+        self.assertFalse((data / 'started').exists())
+        self.assertIn('ServiceUnknown', output)
 
 
 harness.main()
