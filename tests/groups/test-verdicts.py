@@ -105,9 +105,11 @@ class WaitTest(VerdictCase):
     def test_a_wrong_baseline_is_refused(self):
         self.begin_jobs(["t"])
         for text in "x", "0" * 39, "0" * 48, "g" * 40, "0" * 7000:
-            self.assertEqual(self.ask("GET", f"b/jobs?wait=0&baseline={text}")[0], 400)
-            body = {"untilEmpty": True, "baseline": text}
-            self.assertEqual(self.ask("POST", f"{G}/take", body)[0], 400)
+            for query in "wait=0", "wait=0&id=1", "limit=1":
+                self.assertEqual(self.ask("GET", f"b/jobs?{query}&baseline={text}")[0], 400, query)
+            for until_empty in True, False:
+                body = {"untilEmpty": until_empty, "baseline": text}
+                self.assertEqual(self.ask("POST", f"{G}/take", body)[0], 400, until_empty)
 
     def test_a_discarded_job_counts_as_cancelled(self):
         self.begin_jobs(["t", "t"])

@@ -609,14 +609,15 @@ hw_groups_query (HwGroups *self, HwGroupCall call, HwSelection *selection, GErro
   const HwCaller *caller = call.caller;
   gint64 now_us = self->tasks->now.monotonic_us;
   guint n_places = count_places (request, selection);
-  const char *baseline_text = hw_request_awaits_groups (request) ? request->baseline : NULL;
-  const HwCost cost = { .memory = (gint64) (sizeof (HwJobQuery) + hw_selection_measure (selection) +
-                                            (baseline_text != NULL ? strlen (baseline_text) : 0)) };
+  const HwCost cost = { .memory =
+                          (gint64) (sizeof (HwJobQuery) + hw_selection_measure (selection) +
+                                    (request->baseline != NULL ? strlen (request->baseline) : 0)) };
   guint32 account = hw_caller_get_account (caller);
   g_autoptr (GArray) baseline = NULL;
   HwJobQuery *query;
 
-  if (baseline_text != NULL && (baseline = hw_baseline_parse (baseline_text, error)) == NULL)
+  if (request->baseline != NULL &&
+      (baseline = hw_baseline_parse (request->baseline, error)) == NULL)
     return NULL;
   if (n_places > 0 && !check_places (self, caller, n_places, error))
     return NULL;
@@ -644,7 +645,7 @@ hw_groups_query (HwGroups *self, HwGroupCall call, HwSelection *selection, GErro
     .last_id = awaits_reports (request->operation) ? self->last_report
                                                    : MIN (self->log->last_id, request->end_id - 1),
     .watches = g_ptr_array_new_with_free_func (g_free),
-    .baseline = g_steal_pointer (&baseline),
+    .baseline = hw_request_awaits_groups (request) ? g_steal_pointer (&baseline) : NULL,
     .limit = request->limit,
     .page_work = PAGE_WORK,
     .reply = { .items = g_array_new (FALSE, FALSE, sizeof (HwJobInfo)),
