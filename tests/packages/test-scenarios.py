@@ -674,9 +674,7 @@ class Scenarios(rig.Case):
             self.proxy.spoil('"results?":', fault)
             self.proxy.spoil("/nack", fault)
         driver = self.drive()
-        # A loop of libheadway only hands out jobs, and does not judge their outcomes.
-        ending = "error" if "package" in self.features else "done"
-        driver.outcome(driver.work(untilEmpty=True), ending)
+        self.assertIn("1 job has failed", driver.error(driver.work(untilEmpty=True))["message"])
         self.assertEqual(
             (self.job(1)["state"], self.job(2)["result"], len(driver.reports("started"))),
             ("failed", 7, 2),
