@@ -53,13 +53,16 @@ class Dist(PlatformCase):
             self.assertEqual(records[name]["result"], "OK")
         self.assertIn("# SKIP the Python module gi is missing", records["dbus-bus"]["stdout"])
 
-    def test_2_with_a_message_bus_and_pygobject(self):
-        self.shell(f"{APT} install dbus-daemon python3-gi")
+    def test_2_with_pygobject(self):
+        self.shell(f"{APT} install python3-gi")
+        records = self.read_records()
         # The other programs have already run completely.
-        records = self.meson_test(
-            name
-            for name, record in self.read_records().items()
-            if record["result"] != "OK" or "# SKIP" in record["stdout"]
+        records |= self.meson_test(
+            [
+                name
+                for name, record in records.items()
+                if record["result"] != "OK" or "# SKIP" in record["stdout"]
+            ]
         )
         for name in "cli-sub", "daemon-storage", "dbus-activation", "dbus-bus", "lib-api":
             self.assertEqual(records[name]["result"], "OK")
