@@ -348,6 +348,8 @@ class JobsTest(JobsCase):
             self.look(*look)
             self.assert_accessible()
         for left in "sweep", "image.new", "report":
+            cell = "document.querySelector('#schedule-rows .cancel').parentNode"
+            self.assertEqual(self.page.run(f"{cell}.scrollWidth - {cell}.clientWidth"), 0)
             self.page.click("#schedule-rows .cancel")
             self.page.click("#confirmed")
             self.look_away()
