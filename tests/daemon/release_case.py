@@ -7,6 +7,7 @@ import contextlib
 import json
 
 from daemon_harness import ask
+from support.headwayd import wait_until
 
 # These describe the running process, and are not stored.
 VOLATILE = {
@@ -21,16 +22,16 @@ VOLATILE = {
 }
 
 
-def narrow(actual, expected):
+def narrow(actual, expected, ignored=VOLATILE):
     """Leaves out the volatile members, and those that later versions have added."""
     if isinstance(actual, dict) and isinstance(expected, dict):
         return {
-            key: narrow(actual[key], expected[key])
+            key: narrow(actual[key], expected[key], ignored)
             for key in expected
-            if key in actual and key not in VOLATILE
+            if key in actual and key not in ignored
         }
     if isinstance(actual, list) and isinstance(expected, list) and len(actual) == len(expected):
-        return [narrow(*pair) for pair in zip(actual, expected)]
+        return [narrow(*pair, ignored) for pair in zip(actual, expected)]
     return actual
 
 
@@ -68,10 +69,20 @@ class ReleaseChecks:
         return answer
 
     def assert_same_answers(self, convert=recount):
-        for path, expected in convert(self.saved["answers"]).items():
-            self.assertEqual(
-                narrow(self.call("GET", path), expected), narrow(expected, expected), path
-            )
+        answers = convert(self.saved["answers"])
+        # This member grows while headwayd reads the backlog after its start.
+        ignored = VOLATILE | {"largestBacklogBytes"}
+        for path, expected in answers.items():
+            actual = narrow(self.call("GET", path), expected, ignored)
+            self.assertEqual(actual, narrow(expected, expected, ignored), path)
+        for path, expected in answers.items():
+            self.await_answer(path, expected)
+
+    def await_answer(self, path, expected):
+        wait_until(
+            lambda: narrow(self.call("GET", path), expected) == narrow(expected, expected),
+            f"the largest backlog in {path}",
+        )
 
     def read_beginning(self, bus):
         """Returns the first id, and whether earlier events are missing."""
